@@ -45,7 +45,7 @@ pub(crate) fn wait_until(what: &str, condition: impl Fn() -> bool) {
 }
 
 /// Makes a namespace with a Deployment of two pods.
-fn make_web(namespace: &str, marks: &Json) {
+pub(crate) fn make_web(namespace: &str, marks: &Json) {
     let cluster = cluster();
     send(cluster, "POST", "/api/v1/namespaces", &json!({ "metadata": { "name": namespace } })).unwrap();
     let labels = json!({ "app": "web" });
@@ -78,7 +78,7 @@ pub(crate) fn project(text: &str) -> Project {
     Project::new(text).variable("KUBECONFIG", cluster().kubeconfig(ADMIN).to_str().unwrap())
 }
 
-fn web(namespace: &str, settings: &str) -> String {
+pub(crate) fn web(namespace: &str, settings: &str) -> String {
     format!(
         "tune {{\n  name = \"{namespace}\"\n}}\n\nprovider \"kubernetes\" {{}}\n\nresource \"kubernetes_workload\" \"web\" {{\n  kind      = \"Deployment\"\n  \
          namespace = \"{namespace}\"\n  name      = \"web\"\n\n  container \"web\" {{\n    {settings}\n  }}\n}}\n"

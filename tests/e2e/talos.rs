@@ -71,7 +71,7 @@ impl Cluster {
         self.folder.path().join("bin")
     }
 
-    fn nodes(&self) -> &Nodes {
+    pub(crate) fn nodes(&self) -> &Nodes {
         self.nodes.as_ref().unwrap()
     }
 
@@ -87,7 +87,7 @@ impl Cluster {
     }
 
     /// Returns what `talosctl` prints for a node.
-    fn ask(&self, node: &str, arguments: &[&str]) -> String {
+    pub(crate) fn ask(&self, node: &str, arguments: &[&str]) -> String {
         let mut command = Command::new(self.programs().join("talosctl"));
         command.env("TALOSCONFIG", &self.talosconfig).args(["--nodes", node]).args(arguments);
         command.envs(self.nodes.iter().map(|nodes| (FOLDER_VARIABLE, nodes.folder())));
@@ -96,17 +96,17 @@ impl Cluster {
         String::from_utf8(output.stdout).unwrap().trim_end().to_owned()
     }
 
-    fn config(&self, node: &str) -> String {
+    pub(crate) fn config(&self, node: &str) -> String {
         self.ask(node, &["get", "machineconfig", "v1alpha1", "--output", "jsonpath={.spec}"])
     }
 
-    fn patch(&self, node: &str, mode: &str, patch: &str) {
+    pub(crate) fn patch(&self, node: &str, mode: &str, patch: &str) {
         self.ask(node, &["patch", "machineconfig", mode, "--patch", patch]);
     }
 }
 
 /// One node with a patch.
-fn one(patch: &str) -> String {
+pub(crate) fn one(patch: &str) -> String {
     format!(
         "host \"node\" {{\n  connection = \"talos\"\n  address    = \"10.5.0.2\"\n}}\n\n\
          resource \"talos_patch\" \"it\" {{\n  host  = host.node\n  patch = {patch}\n}}\n"
@@ -121,7 +121,7 @@ fn example() -> String {
 
 /// Fails if two configurations differ in more than the sort of their quotes.
 #[track_caller]
-fn assert_same(after: &str, before: &str) {
+pub(crate) fn assert_same(after: &str, before: &str) {
     let lines = |text: &str| text.replace('\'', "\"").lines().map(str::to_owned).collect::<Vec<_>>();
     let (after, before) = (lines(after), lines(before));
     let only = |one: &[String], other: &[String]| -> Vec<String> {

@@ -135,6 +135,11 @@ impl Claims {
         Some(format!("run {} of {}", other.epoch, visible(&other.writer, 80)))
     }
 
+    /// Returns whether an item stays managed with an original that is a secret, of which the state has only a digest.
+    pub(crate) fn keeps_secret(&self, item: &(String, ItemKey)) -> bool {
+        self.after.entries.get(item).and_then(|entry| entry.original.as_ref()).is_some_and(Raw::is_secret)
+    }
+
     /// Returns what holds once these items are done.
     pub(crate) fn once_done<'a>(&self, items: impl IntoIterator<Item = &'a (String, ItemKey)>) -> Ledger {
         self.laid_over(items, true)

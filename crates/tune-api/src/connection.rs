@@ -7,8 +7,8 @@ use std::time::Duration;
 use futures_util::future::{join, join_all};
 use tune_core::activation::Activation;
 use tune_core::contract::{
-    ActivationRequest, Batch, Connection, ConnectionError, Epoch, Fence, Lookup, Outcome, Pending, ReadRequest, Sent,
-    TargetStatus,
+    ActivationRequest, Batch, Connection, ConnectionError, Epoch, Fence, KeyRequest, Lookup, Outcome, Pending,
+    ReadRequest, Sent, TargetStatus,
 };
 use tune_core::item::ItemKey;
 use tune_core::ledger::{Entries, Ledger, Unusable};
@@ -67,6 +67,21 @@ impl<O: Objects> Connection for Api<O> {
                 self.followed.follow(rest);
             }
             Ok(())
+        })
+    }
+
+    fn own_key<'a>(
+        &'a self,
+        kind: &'a str,
+        key: &'a ItemKey,
+        request: KeyRequest,
+    ) -> Pending<'a, Result<Option<String>, ConnectionError>> {
+        Box::pin(async move {
+            let Ok(id) = self.objects.object_of(kind, key) else { return Ok(None) };
+            match self.objects.own_key(&id, key, request).await {
+                Err(failure) if [Meaning::Forbidden, Meaning::Gone].contains(&failure.meaning()) => Ok(None),
+                found => found.map_err(|failure| failure.error(self.objects.name())),
+            }
         })
     }
 

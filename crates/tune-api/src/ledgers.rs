@@ -10,7 +10,6 @@ use tune_core::ledger::{Ledger, LedgerEntry, Unusable, text};
 use tune_core::text::visible;
 
 use crate::claims::{part, prefix, same};
-use crate::vault::Vault;
 
 /// A text field of every object of an API.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -41,8 +40,6 @@ pub struct Ledgers {
     /// What people wrote; `None` where that is nothing.
     text: Option<String>,
     lines: Vec<Line>,
-    /// Whether the lines were written with another key than they have now.
-    is_resealed: bool,
 }
 
 /// A line of `tune`'s about this object.
@@ -69,8 +66,7 @@ impl Ledgers {
     /// Takes apart what the field of an object holds. `uid` is what a copy of the object does not have.
     pub fn read(field: &'static Field, id: impl Display, uid: Option<String>, whole: Option<&str>) -> Self {
         let whole = whole.map(str::to_owned);
-        let mut found =
-            Self { field, id: id.to_string(), uid, text: whole.clone(), whole, lines: Vec::new(), is_resealed: false };
+        let mut found = Self { field, id: id.to_string(), uid, text: whole.clone(), whole, lines: Vec::new() };
         if let Some(stored) = found.whole.as_deref().filter(|whole| whole.contains(field.beginning)) {
             let (mut lines, mut text) = (Vec::new(), Vec::new());
             for line in stored.split('\n') {
@@ -83,25 +79,6 @@ impl Ledgers {
             found.lines = lines;
         }
         found
-    }
-
-    /// Returns the same with secrets as this state knows them. The vault has learned what the object keeps.
-    #[must_use]
-    pub fn with_secrets(mut self, vault: &Vault) -> Self {
-        for index in 0..self.lines.len() {
-            let Ok(ledger) = &self.lines[index].ledger else { continue };
-            let resealed = vault.resealed(ledger);
-            if resealed != *ledger {
-                self.is_resealed = true;
-                self.lines[index] = Line { text: self.line(&resealed), ledger: Ok(resealed) };
-            }
-        }
-        self
-    }
-
-    /// Returns every ledger that the object carries once this one is written.
-    pub fn after<'l>(&'l self, ledger: &'l Ledger) -> impl Iterator<Item = &'l Ledger> {
-        self.each().filter(|there| there.lineage != ledger.lineage).chain([ledger])
     }
 
     /// Returns what people wrote.
@@ -141,7 +118,7 @@ impl Ledgers {
             [line] => line.ledger.as_ref().is_ok_and(|there| same(there, ledger)),
             _ => false,
         };
-        if is_there && text == self.text() && !self.is_resealed {
+        if is_there && text == self.text() {
             return Ok(self.whole.clone());
         }
         let mut excess = 0;

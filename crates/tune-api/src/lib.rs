@@ -26,7 +26,6 @@ mod provider;
 mod question;
 pub mod tls;
 pub mod url;
-pub mod vault;
 mod way;
 mod write;
 

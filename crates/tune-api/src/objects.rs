@@ -8,7 +8,9 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use tune_core::activation::Activation;
-use tune_core::contract::{self, ActivationRequest, ConnectionError, Kind, NOT_A_HOST, ReadRequest, TargetStatus};
+use tune_core::contract::{
+    self, ActivationRequest, ConnectionError, KeyRequest, Kind, NOT_A_HOST, ReadRequest, TargetStatus,
+};
 use tune_core::item::{ItemKey, Raw};
 use tune_core::ledger::Ledger;
 use tune_core::problem::Code;
@@ -127,6 +129,16 @@ pub trait Objects: Debug + Sized + Send + Sync + 'static {
     /// Returns the objects whose field for the ledger the user may write. Of others the state alone remembers.
     fn may_carry(&self, ids: BTreeSet<Self::Id>) -> impl Future<Output = BTreeSet<Self::Id>> + Send {
         async { ids }
+    }
+
+    /// Returns what seals the secrets of an item, where the API has a place for that which only few can read.
+    fn own_key(
+        &self,
+        _: &Self::Id,
+        _: &ItemKey,
+        _: KeyRequest,
+    ) -> impl Future<Output = Result<Option<String>, Self::Failure>> + Send {
+        async { Ok(None) }
     }
 
     /// Returns whether an item is configured otherwise than it runs: its original stays in the ledger until it does not.

@@ -122,6 +122,8 @@ impl<O: Objects> Writer<'_, O> {
             if !self.claims.are_in(self.objects.ledgers(&before), names()) {
                 return self.carry_first(&before).await.unwrap_or_else(refused);
             }
+        } else if due.iter().any(|item| self.claims.keeps_secret(&item.name)) {
+            return refused(format!("a secret would be lost, because this user may not write {}", O::FIELD.name));
         }
         let answer = self.objects.write(self.id, &before, &change).await;
         if let Err(failure) = &answer

@@ -115,9 +115,9 @@ codes! {
          recorded, so the output must say that it is a secret, too.\n\n\
          Write `sensitive = true` in the output, or use `nonsensitive(…)` if the result really is no secret.";
     SENSITIVE_VALUE = "tune::config::sensitive_value", "a secret may not be used here",
-        "Attributes of hosts and resources are shown in plans and recorded in the state, and no kind of resource can \
-         keep an attribute secret yet. So a value that comes from a variable with `sensitive = true` or from \
-         `sensitive(…)` is refused there.\n\n\
+        "How a host is reached and what a source is asked are shown in plans and recorded. So a value that comes from a \
+         variable with `sensitive = true` or from `sensitive(…)` is refused there. The settings of a resource take \
+         it.\n\n\
          Use `nonsensitive(…)` if the result really is no secret.";
     SYNTAX = "tune::config::syntax", "the text is not valid HCL",
         "The file cannot be parsed beyond the marked place. Only the first syntax error of each file is reported; the \

@@ -153,7 +153,7 @@ impl Conversion {
             self.mismatches.push(Mismatch { path: self.path.clone(), reason, help });
             return Value::POISON;
         };
-        converted.mark(value.sensitive)
+        converted.mark(value.sensitive).mark_keys(value.has_secret_key())
     }
 
     fn items(&mut self, items: &[Value], of: &Type) -> Vec<Value> {

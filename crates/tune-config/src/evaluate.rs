@@ -191,7 +191,7 @@ impl<'a> Evaluator<'a> {
         } else if unknown {
             Value::unknown(Type::map(Type::Any))
         } else {
-            Value::map(entries).mark(sensitive)
+            Value::map(entries).mark_keys(sensitive).mark(sensitive)
         }
     }
 

@@ -89,8 +89,9 @@ pub const LANGUAGE: &[BlockManual] = &[
             word(
                 "sensitive",
                 "bool",
-                "the value, and everything made from it, is never shown and cannot be used in a resource",
+                "the value, and everything made from it, is never shown, and is in no state and no saved plan",
             ),
+            word("ephemeral", "bool", "the same as `sensitive`"),
             word("nullable", "bool", "`false` replaces `null` by the default. `true` by default"),
             word(
                 "validation",

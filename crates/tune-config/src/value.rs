@@ -58,6 +58,8 @@ struct Facts {
     weight: u64,
     depth: u32,
     sensitive: bool,
+    /// Whether a key was made from a secret.
+    secret_key: bool,
     unknown: bool,
     poison: bool,
 }
@@ -119,6 +121,19 @@ impl Value {
     pub(crate) fn mark(mut self, sensitive: bool) -> Self {
         self.sensitive |= sensitive;
         self
+    }
+
+    /// Returns a map that remembers if a key was made from a secret: a resource hides values, and shows their names.
+    #[must_use]
+    pub(crate) fn mark_keys(mut self, secret_key: bool) -> Self {
+        if let (Data::Map(map), true) = (&mut self.data, secret_key) {
+            Arc::make_mut(map).facts.secret_key = true;
+        }
+        self
+    }
+
+    pub(crate) fn has_secret_key(&self) -> bool {
+        self.facts().secret_key && self.has_secret()
     }
 
     pub(crate) fn is_null(&self) -> bool {
@@ -303,6 +318,7 @@ impl Facts {
             sum.weight = sum.weight.saturating_add(part.weight);
             sum.depth = sum.depth.max(part.depth.saturating_add(1));
             sum.sensitive |= part.sensitive;
+            sum.secret_key |= part.secret_key;
             sum.unknown |= part.unknown;
             sum.poison |= part.poison;
         }

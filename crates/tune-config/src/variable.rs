@@ -1,6 +1,6 @@
 //! Values for variables: where they come from, which one wins, and whether they fit.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
@@ -48,11 +48,15 @@ pub enum Argument {
         /// What the file holds.
         text: String,
     },
+    /// One of these, whose text a program has given that keeps secrets. Every value in it is sensitive.
+    Secret(Box<Argument>),
 }
 
 /// Everything that was given, ready to be evaluated.
 pub(crate) struct GivenValues {
     winning: BTreeMap<String, Given>,
+    /// Variables that are sensitive because of where a value came from.
+    secret: BTreeSet<String>,
     /// Whether a file of values was broken, so that nobody knows what else it would have given.
     broken: bool,
     /// Holds the expressions that are not in the folder's own files.
@@ -89,6 +93,7 @@ impl GivenValues {
     ) -> Self {
         let mut values = Self {
             winning: BTreeMap::new(),
+            secret: BTreeSet::new(),
             broken: module.assignments.iter().any(|assignments| assignments.broken),
             output: Output::default(),
         };
@@ -104,32 +109,7 @@ impl GivenValues {
             values.add(module, name, attribute.name, Given::InFolder(attribute.value));
         }
         for argument in &inputs.arguments {
-            match argument {
-                Argument::Variable { name, text } if module.root().variables.contains_key(name.as_str()) => {
-                    values.add_text(module, sources, name, &format!("-var {name}"), text);
-                }
-                Argument::Variable { .. } if module.root().broken => {}
-                Argument::Variable { name, .. } => values.output.diagnostics.push(Diagnostic {
-                    help: did_you_mean(name, module.root().variables.keys().map(AsRef::as_ref)),
-                    ..Diagnostic::without_place(
-                        code::UNKNOWN_VARIABLE,
-                        format!("`-var` gives a value for `{}`, which is not declared", shown(name)),
-                    )
-                }),
-                Argument::File { name, text } => {
-                    digests.insert(name.clone(), hexadecimal_digest(text));
-                    let file = sources.add(name.clone(), text.clone());
-                    let secrets = module.root().may_have_secrets();
-                    let assignments = assignments_of(file, secrets, sources, &mut values.output);
-                    values.broken |= assignments.broken;
-                    for (name, attribute) in assignments.values {
-                        if module.root().variables.get(&name).is_some_and(|variable| variable.sensitive) {
-                            values.output.secrets.push(values.output.arena.span(attribute.value.expr));
-                        }
-                        values.add(module, &name, attribute.name, Given::InInputs(attribute.value));
-                    }
-                }
-            }
+            values.add_argument(module, (argument, false), sources, digests);
         }
         for (name, attribute) in &inputs.chosen {
             values.add(module, name, attribute.name, Given::InFolder(attribute.value));
@@ -160,7 +140,7 @@ impl GivenValues {
             Some((arena, root)) if value.is_null() && !variable.nullable => constant_at(arena, root, &mut Vec::new()),
             _ => (value, given),
         };
-        let value = value.mark(variable.sensitive);
+        let value = value.mark(variable.sensitive || self.secret.contains(name));
         if value.is_null() && !variable.nullable {
             let message = format!("the variable `{}` may not be `null`", shown(name));
             diagnostics.push(Diagnostic::error(code::TYPE, given.span(&[]), message, "this is `null`"));
@@ -181,6 +161,48 @@ impl GivenValues {
 
     pub(crate) fn into_diagnostics(self) -> Vec<Diagnostic> {
         self.output.diagnostics
+    }
+
+    fn add_argument(
+        &mut self,
+        module: &Module<'_>,
+        (argument, is_secret): (&Argument, bool),
+        sources: &mut Sources,
+        digests: &mut BTreeMap<String, String>,
+    ) {
+        match argument {
+            Argument::Secret(argument) => self.add_argument(module, (argument, true), sources, digests),
+            Argument::Variable { name, text } if module.root().variables.contains_key(name.as_str()) => {
+                self.secret.extend(is_secret.then(|| name.clone()));
+                self.add_text(module, sources, name, &format!("-var {name}"), text);
+            }
+            Argument::Variable { .. } if module.root().broken => {}
+            Argument::Variable { name, .. } => self.output.diagnostics.push(Diagnostic {
+                help: did_you_mean(name, module.root().variables.keys().map(AsRef::as_ref)),
+                ..Diagnostic::without_place(
+                    code::UNKNOWN_VARIABLE,
+                    format!("`-var` gives a value for `{}`, which is not declared", shown(name)),
+                )
+            }),
+            Argument::File { name, text } => {
+                digests.insert(name.clone(), hexadecimal_digest(text));
+                let file = sources.add(name.clone(), text.clone());
+                let secrets = is_secret || module.root().may_have_secrets();
+                let assignments = assignments_of(file, secrets, sources, &mut self.output);
+                self.broken |= assignments.broken;
+                if is_secret {
+                    self.secret.extend(assignments.values.keys().map(ToString::to_string));
+                    // Its comments were secret too.
+                    self.output.secrets.push(Span::new(file, 0..text.len()));
+                }
+                for (name, attribute) in assignments.values {
+                    if module.root().variables.get(&name).is_some_and(|variable| variable.sensitive) {
+                        self.output.secrets.push(self.output.arena.span(attribute.value.expr));
+                    }
+                    self.add(module, &name, attribute.name, Given::InInputs(attribute.value));
+                }
+            }
+        }
     }
 
     fn add(&mut self, module: &Module<'_>, name: &str, span: Span, given: Given) {
@@ -211,7 +233,7 @@ impl GivenValues {
             }
             root.filter(|_| self.output.diagnostics.len() == before).map_or(Given::Broken, Given::InInputs)
         };
-        if variable.sensitive {
+        if variable.sensitive || self.secret.contains(name) {
             self.output.secrets.push(span);
         }
         self.winning.insert(name.to_owned(), given);
@@ -269,6 +291,7 @@ impl fmt::Debug for Argument {
         match self {
             Self::Variable { name, .. } => write!(f, "-var {name}"),
             Self::File { name, .. } => write!(f, "-var-file {name}"),
+            Self::Secret(argument) => argument.fmt(f),
         }
     }
 }

@@ -21,6 +21,7 @@ use crate::reading::{Facts, HostReading, Reading};
 use crate::resource::{Consent, Host, Resource};
 use crate::retry::Class;
 use crate::schema::KindSchema;
+use crate::secret;
 use crate::source::{Command, CommandOutput, Tunnel};
 
 /// The pure half of a provider: one kind of resource.
@@ -109,6 +110,7 @@ pub trait Kind: Debug + Send + Sync {
             Raw::Absent => "absent".to_owned(),
             Raw::Text(text) => text.split_whitespace().collect::<Vec<_>>().join(" "),
             Raw::File(file) => format!("{} bytes, mode {:04o}", file.content.len(), file.mode),
+            Raw::Secret(_) => secret::SENSITIVE.to_owned(),
         }
     }
 
@@ -116,6 +118,55 @@ pub trait Kind: Debug + Send + Sync {
     fn label(&self, key: &ItemKey) -> String {
         key.0.clone()
     }
+
+    /// Returns the secrets in a form; one is enough to make all of it a secret. A kind has its own answer where it knows
+    /// more than the text tells: the name of the value, or the places where its system keeps keys.
+    fn secrets(&self, _: &ItemKey, raw: &Raw) -> Vec<String> {
+        secret::in_form(raw)
+    }
+
+    /// Returns the key under which an item goes when its form is a secret, where the usual one is made of that form.
+    fn key_of_secret(&self, _: &ItemKey, _: &Raw) -> Option<ItemKey> {
+        None
+    }
+
+    /// Returns the code with which a secret is refused.
+    fn secret_code(&self) -> Code {
+        crate::plan::SECRET
+    }
+
+    /// Returns how the original of an item is kept where it is a secret.
+    fn keeping(&self, _: &ItemKey) -> Keeping {
+        let has_shell = self.schema().provider.is_none() && self.connection().is_none();
+        if has_shell { Keeping::OnHost } else { Keeping::NeedsKey }
+    }
+
+    /// Returns whether a form stands for a secret that cannot be had. The engine's vault answers that, and no provider.
+    fn is_lost(&self, _: &Raw) -> bool {
+        false
+    }
+}
+
+/// How the original of a secret is kept.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Keeping {
+    /// In the ledger of a host, which only root reads.
+    OnHost,
+    /// In a ledger that others read, sealed with this: `a key in a Secret`. [`Connection::own_key`] gives it.
+    Sealed(&'static str),
+    /// The system has no place for a key, so the user must have one.
+    NeedsKey,
+}
+
+/// What is wanted of the key that a system keeps for an item.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum KeyRequest {
+    /// To read it. This changes nothing.
+    Find,
+    /// To read it, and to make one where there is none.
+    Make,
+    /// To remove one that was made.
+    Remove,
 }
 
 /// The kinds that a program knows, by name.
@@ -271,6 +322,17 @@ pub trait Connection: Debug + Send + Sync {
     fn tunnel<'a>(&'a self, to: &'a str) -> Pending<'a, Result<Tunnel, ConnectionError>> {
         let _ = to;
         Box::pin(async { Err(not_a_host("a way to a port")) })
+    }
+
+    /// Returns what seals the secrets of an item in its ledger: something that only those can read who may read the secrets of
+    /// this system. `None` where there is no such thing, or none for this user.
+    fn own_key<'a>(
+        &'a self,
+        _kind: &'a str,
+        _: &'a ItemKey,
+        _: KeyRequest,
+    ) -> Pending<'a, Result<Option<String>, ConnectionError>> {
+        Box::pin(async { Ok(None) })
     }
 
     /// Closes the connection; the next request opens a new one.

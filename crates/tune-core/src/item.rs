@@ -50,6 +50,16 @@ pub enum Raw {
     Text(String),
     /// A regular file.
     File(FileState),
+    /// A value or a file that is a secret, known by its keyed digest. Only the engine's vault can tell what it is, and no
+    /// provider is asked to write one. In the ledger of an API the sealed form follows the digest.
+    Secret(String),
+}
+
+impl Raw {
+    /// Returns whether it stands for a secret.
+    pub fn is_secret(&self) -> bool {
+        matches!(self, Self::Secret(_))
+    }
 }
 
 /// Everything about a regular file that an undo must restore.

@@ -59,6 +59,15 @@ pub struct LedgerEntry {
     pub owes: BTreeSet<Activation>,
     /// Whether another configuration may have set it.
     pub doubted: bool,
+    /// Whether its values are secrets, in a ledger that only root reads and that holds them as they are.
+    pub is_secret: bool,
+}
+
+impl LedgerEntry {
+    /// Returns its original, where that is known, and every value that could be ours.
+    pub fn forms(&self) -> impl Iterator<Item = &Raw> {
+        self.original.iter().chain(&self.ours)
+    }
 }
 
 /// A ledger that cannot be used.

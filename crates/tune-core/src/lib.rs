@@ -28,6 +28,7 @@ pub mod resource;
 pub mod retry;
 pub mod rollout;
 pub mod schema;
+pub mod secret;
 pub mod source;
 pub mod state;
 pub mod text;

@@ -44,6 +44,22 @@ impl AttributePath {
         self.0.push(PathStep::Name(name.to_owned()));
         self
     }
+
+    /// Returns the path as a value has it, which does not tell the attributes of a block in it from the keys of a map.
+    #[must_use]
+    pub fn by_keys(&self) -> Self {
+        let step = |(at, step): (usize, &PathStep)| match step {
+            PathStep::Name(name) if at > 0 => PathStep::Key(name.clone()),
+            step => step.clone(),
+        };
+        Self(self.0.iter().enumerate().map(step).collect())
+    }
+
+    /// Returns whether one of two attributes is the other, or a part of it.
+    pub fn touches(&self, other: &Self) -> bool {
+        let (own, other) = (self.by_keys().0, other.by_keys().0);
+        !own.is_empty() && !other.is_empty() && (own.starts_with(&other) || other.starts_with(&own))
+    }
 }
 
 impl fmt::Display for AttributePath {

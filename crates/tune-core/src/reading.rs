@@ -6,6 +6,7 @@ use crate::address::Address;
 use crate::item::{ItemKey, Raw};
 use crate::ledger::{Ledger, Unusable};
 use crate::problem::Code;
+use crate::secret::SENSITIVE;
 
 /// One layer of an item, as a person reads it.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -14,6 +15,23 @@ pub struct Layer {
     pub value: Option<String>,
     /// Where the value comes from, for example `/etc/sysctl.d/99-sysctl.conf:3`.
     pub source: Option<String>,
+}
+
+impl Layer {
+    /// Returns the value of a layer that holds a secret with this digest.
+    pub fn value_of_secret(digest: &str) -> String {
+        format!("{SENSITIVE} {digest}")
+    }
+
+    /// Returns the secret that it holds, if it holds one.
+    pub fn secret(&self) -> Option<Raw> {
+        Some(Raw::Secret(self.value.as_ref()?.strip_prefix(SENSITIVE)?.strip_prefix(' ')?.to_owned()))
+    }
+
+    /// Returns the value as people see it.
+    pub fn shown(&self) -> Option<&str> {
+        self.secret().map_or(self.value.as_deref(), |_| Some(SENSITIVE))
+    }
 }
 
 /// One item as found.
@@ -81,6 +99,8 @@ pub struct Facts {
     pub ledgers: Option<Vec<Ledger>>,
     /// Ledgers on the machine that are there and cannot be used.
     pub unusable: Vec<Unusable>,
+    /// The states whose ledgers hold a secret in the clear, or sealed with another key than it would be now.
+    pub to_seal: BTreeSet<String>,
     /// By state, the latest run that has looked at the machine or written to it since it booted; it refuses earlier ones,
     /// whether a ledger is left or not.
     pub latest_runs: BTreeMap<String, u64>,

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::address::Address;
+use crate::path::{AttributePath, PathStep};
 use crate::value::Value;
 
 /// How a machine is reached.
@@ -126,22 +127,30 @@ pub enum Consent {
     ForeignPending,
     /// Somebody else writes the same thing, and may write it again.
     Owner,
+    /// A secret is overwritten whose original only a key opens.
+    Secret,
 }
 
 impl Consent {
     /// Every consent with the word that `lifecycle.accept` takes.
-    pub const ALL: [(Self, &'static str); 6] = [
+    pub const ALL: [(Self, &'static str); 7] = [
         (Self::DataLoss, "data_loss"),
         (Self::Irreversible, "irreversible"),
         (Self::Decrease, "decrease"),
         (Self::Outage, "outage"),
         (Self::ForeignPending, "foreign_pending"),
         (Self::Owner, "owner"),
+        (Self::Secret, "secret"),
     ];
 
     /// Returns the word that `lifecycle.accept` takes.
     pub fn word(self) -> &'static str {
         Self::ALL.iter().find(|(consent, _)| *consent == self).map_or("", |(_, word)| word)
+    }
+
+    /// Returns what to do to give it, as an imperative sentence.
+    pub fn how_to_accept(self) -> String {
+        format!("to accept it, write `lifecycle {{ accept = [\"{}\"] }}` in the resource", self.word())
     }
 }
 
@@ -168,4 +177,26 @@ pub struct Resource {
     pub depends_on: BTreeSet<Address>,
     /// Promises and consents.
     pub lifecycle: Lifecycle,
+    /// The attributes, and the parts of attributes, that are made from a sensitive value.
+    pub sensitive: BTreeSet<AttributePath>,
+}
+
+impl Resource {
+    /// Returns whether something sensitive went into what stands at a path.
+    pub fn is_sensitive(&self, path: &AttributePath) -> bool {
+        self.sensitive.iter().any(|sensitive| sensitive.touches(path))
+    }
+
+    /// Returns what is sensitive, each with where it stands.
+    pub fn sensitive_values(&self) -> impl Iterator<Item = (&AttributePath, &Value)> {
+        self.sensitive.iter().filter_map(|path| {
+            let Some((PathStep::Name(name), below)) = path.0.split_first() else { return None };
+            let value = below.iter().try_fold(self.attributes.get(name)?, |value, step| match (value, step) {
+                (Value::Map(entries), PathStep::Key(key)) => entries.get(key),
+                (Value::List(items), PathStep::Index(at)) => items.get(*at),
+                _ => None,
+            });
+            Some((path, value?))
+        })
+    }
 }

@@ -103,6 +103,14 @@ pub struct Record {
     pub owes: BTreeSet<Activation>,
 }
 
+impl Record {
+    /// Returns its original, where that is known, and what was last applied.
+    pub fn forms(&self) -> impl Iterator<Item = &Raw> {
+        let original = if let Original::Known { raw, .. } = &self.original { Some(raw) } else { None };
+        original.into_iter().chain([&self.applied])
+    }
+}
+
 /// What was there first.
 ///
 /// Invariant: while the item stays managed this is never overwritten.

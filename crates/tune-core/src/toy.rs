@@ -257,6 +257,7 @@ impl Fleet {
             provider: None,
             depends_on: std::collections::BTreeSet::new(),
             lifecycle: Lifecycle::default(),
+            sensitive: [].into(),
         };
         self.resources.insert(toy(name), resource);
         self.resources.get_mut(&toy(name)).unwrap()

@@ -43,6 +43,17 @@ impl Value {
         }
     }
 
+    /// Returns every text and number in it, however deep.
+    pub fn leaves(&self) -> Vec<String> {
+        match self {
+            Self::Null | Self::Bool(_) => Vec::new(),
+            Self::Number(number) => vec![number.to_string()],
+            Self::String(text) => vec![text.clone()],
+            Self::List(items) => items.iter().flat_map(Self::leaves).collect(),
+            Self::Map(entries) => entries.values().flat_map(Self::leaves).collect(),
+        }
+    }
+
     /// Returns the text of a string value.
     pub fn as_str(&self) -> Option<&str> {
         match self {

@@ -28,6 +28,8 @@ pub struct Job {
     pub token: Option<Token>,
     /// The file whose text the CI shows on the page of the run.
     pub summary: Option<PathBuf>,
+    /// Whether it runs for a pull request from another repository, whose author may be anybody.
+    pub is_from_fork: bool,
 }
 
 /// Which pull request.
@@ -97,7 +99,7 @@ impl Job {
         let variables = Variables(variables);
         let is = |name: &str| variables.text(name).is_some_and(|value| value != "false");
         // The runners of Gitea and Forgejo say that they are GitHub's too.
-        if is("FORGEJO_ACTIONS") || is("GITEA_ACTIONS") || is("GITHUB_ACTIONS") {
+        let job = if is("FORGEJO_ACTIONS") || is("GITEA_ACTIONS") || is("GITHUB_ACTIONS") {
             actions(&variables, event)
         } else if is("GITLAB_CI") {
             gitlab(&variables)
@@ -111,8 +113,22 @@ impl Job {
             jenkins(&variables)
         } else {
             Self::default()
-        }
+        };
+        Self { is_from_fork: is_from_fork(&variables, event), ..job }
     }
+}
+
+fn is_from_fork(variables: &Variables<'_>, event: &Json) -> bool {
+    let differ = |one: &str, other: &str| variables.text(one).is_some_and(|one| Some(one) != variables.text(other));
+    // A fork that was deleted since has no name.
+    let is_other = |of: &Json, field: &str| {
+        of.is_object() && of[field]["full_name"].as_str() != variables.text("GITHUB_REPOSITORY")
+    };
+    is_other(&event["pull_request"]["head"], "repo")
+        || is_other(&event["workflow_run"], "head_repository")
+        || differ("CI_MERGE_REQUEST_SOURCE_PROJECT_ID", "CI_MERGE_REQUEST_PROJECT_ID")
+        || variables.text("SYSTEM_PULLREQUEST_ISFORK") == Some("True")
+        || variables.text("CHANGE_FORK").is_some()
 }
 
 fn actions(variables: &Variables<'_>, event: &Json) -> Job {
@@ -156,6 +172,7 @@ fn actions(variables: &Variables<'_>, event: &Json) -> Job {
         after.split('/').next()?.parse().ok()
     });
     Job {
+        is_from_fork: false,
         repository,
         pull_request: pull_request.map(PullRequest::Number).or_else(|| commit.clone().map(PullRequest::OfCommit)),
         commit,
@@ -197,6 +214,7 @@ fn gitlab(variables: &Variables<'_>) -> Job {
     };
     let repository = variables.address("CI_API_V4_URL").zip(project);
     Job {
+        is_from_fork: false,
         repository: repository.map(|(api, path)| Repository { forge: Forge::GitLab, api, path }),
         pull_request: number.map(PullRequest::Number).or_else(|| commit.clone().map(PullRequest::OfCommit)),
         commit,
@@ -259,6 +277,7 @@ fn common(
     let commit = variables.owned(commit);
     let number = variables.number(number).map(PullRequest::Number);
     Job {
+        is_from_fork: false,
         pull_request: number.or_else(|| commit.clone().map(PullRequest::OfCommit)),
         commit,
         run,

@@ -7,7 +7,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
 /// Name, mode and value of each file of /proc/sys/vm.
-const VM: [(&str, u32, &str); 33] = [
+const VM: [(&str, u32, &str); 34] = [
     ("admin_reserve_kbytes", 0o644, "8192"),
     ("compact_memory", 0o200, ""),
     ("compaction_proactiveness", 0o644, "20"),
@@ -28,6 +28,7 @@ const VM: [(&str, u32, &str); 33] = [
     ("mmap_min_addr", 0o644, "65536"),
     ("mmap_rnd_bits", 0o600, "28"),
     ("nr_hugepages", 0o644, "0"),
+    ("numa_zonelist_order", 0o644, "Node"),
     ("nr_overcommit_hugepages", 0o644, "0"),
     ("overcommit_kbytes", 0o644, "0"),
     ("overcommit_memory", 0o644, "0"),

@@ -39,6 +39,7 @@ pub(crate) fn facts(survey: &Survey) -> Facts {
         is_read_only: uid(survey) == Some(0) && survey.paths.get(LEDGERS).is_some_and(|seen| !seen.writable),
         ledgers,
         unusable,
+        to_seal: BTreeSet::new(),
         latest_runs: latest_runs(survey),
     }
 }

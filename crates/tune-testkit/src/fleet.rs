@@ -198,6 +198,7 @@ impl Fleet {
             attributes: attributes.map(|(name, value)| (name.to_owned(), value)).into(),
             depends_on: depends_on.iter().map(|name| Address::new("setting", name)).collect(),
             lifecycle: Lifecycle::default(),
+            sensitive: [].into(),
         };
         self.resources.insert(address, resource);
     }

@@ -148,7 +148,7 @@ impl Kind for Setting {
                 Some((half, value)) => Raw::Text(format!("{half}={}", words(value))),
                 None => Raw::Text(words(text)),
             },
-            Raw::Absent | Raw::File(_) => raw.clone(),
+            Raw::Absent | Raw::Secret(_) | Raw::File(_) => raw.clone(),
         }
     }
 
@@ -233,7 +233,7 @@ impl HostKind for Setting {
         let running = match self.canonical(key, &found.raw) {
             Raw::Text(text) => Layer { value: Some(text), source: None },
             Raw::File(file) => Layer { value: Some(format!("{} bytes", file.content.len())), source: None },
-            Raw::Absent => Layer::default(),
+            Raw::Absent | Raw::Secret(_) => Layer::default(),
         };
         let next_start = if key.0.starts_with('/') {
             running.clone()

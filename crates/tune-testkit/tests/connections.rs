@@ -119,6 +119,7 @@ fn want(fleet: &mut Fleet, kind: &str, host: &str, key: &str) {
         provider: None,
         depends_on: BTreeSet::new(),
         lifecycle: Lifecycle::default(),
+        sensitive: [].into(),
     };
     fleet.resources.insert(address, resource);
 }

@@ -100,7 +100,7 @@ impl Kind for ReadAhead {
     fn canonical(&self, _: &ItemKey, raw: &Raw) -> Raw {
         match raw {
             Raw::Text(text) => Raw::Text(text.trim().to_owned()),
-            Raw::Absent | Raw::File(_) => raw.clone(),
+            Raw::Absent | Raw::Secret(_) | Raw::File(_) => raw.clone(),
         }
     }
 

@@ -4,7 +4,6 @@
 #![expect(clippy::unwrap_used, reason = "a broken test ends and says why")]
 
 use std::collections::BTreeMap;
-use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::io;
 use std::path::Path;
 use std::sync::{Arc, LazyLock, Mutex};
@@ -15,7 +14,6 @@ use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader, DuplexStream, duplex};
 use tune_api::http::{Answer, Bytes, Client, Dial, Method, Network, Request, StatusCode, Stream, Unanswered, header};
 use tune_api::ledgers::{Field, Ledgers, NoRoom};
-use tune_api::vault::{self, Kept, Vault};
 use tune_api::{Api, ApiProvider, Apis, Failure, ItemName, Meaning, Objects, Way};
 use tune_core::address::Address;
 use tune_core::contract::{
@@ -30,6 +28,7 @@ use tune_core::reading::{ItemReading, Layer, Unreadable};
 use tune_core::resource::{self, Become, Host, Provider, Resource, Transport};
 use tune_core::schema::KindSchema;
 use tune_core::value::{Value, decode};
+use tune_engine::{Keyring, Vault};
 use tune_source::Folder;
 use tune_testkit::contract::{Fixture, Sample};
 
@@ -45,18 +44,17 @@ struct Attributes {
     /// For how many seconds the answer that there is no such name may be kept.
     negative_ttl: Option<u32>,
     /// What another server must know to copy the zone.
-    #[schemars(extend("x-tune-secret" = true))]
     transfer_key: Option<String>,
 }
 
 /// The kind `dns_zone`.
 #[derive(Debug)]
-struct DnsZone(KindSchema, Arc<Vault>);
+struct DnsZone(KindSchema);
 
-fn kind(vault: &Arc<Vault>) -> Arc<dyn Kind> {
+fn kind() -> Arc<dyn Kind> {
     let mut schema = KindSchema::of::<Attributes>("dns_zone");
     schema.provider = Some("dns");
-    Arc::new(DnsZone(schema, Arc::clone(vault)))
+    Arc::new(DnsZone(schema))
 }
 
 tune_core::codes! {
@@ -107,14 +105,14 @@ impl Kind for DnsZone {
         };
         let times = [("ttl", Some(ttl)), ("negative_ttl", negative_ttl)];
         let times = times.into_iter().filter_map(|(name, seconds)| Some((name, Raw::Text(seconds?.to_string()))));
-        let key = transfer_key.map(|key| (KEY, self.1.seal(&key)));
+        let key = transfer_key.map(|key| (KEY, Raw::Text(key)));
         Ok(Desired::new(host, times.chain(key).map(item).collect()))
     }
 
     fn canonical(&self, _: &ItemKey, raw: &Raw) -> Raw {
         match raw {
             Raw::Text(text) => Raw::Text(text.trim().to_owned()),
-            Raw::Absent | Raw::File(_) => raw.clone(),
+            _ => raw.clone(),
         }
     }
 
@@ -122,10 +120,10 @@ impl Kind for DnsZone {
         Impact::default()
     }
 
-    fn show(&self, key: &ItemKey, raw: &Raw) -> String {
+    fn secrets(&self, key: &ItemKey, raw: &Raw) -> Vec<String> {
         match (raw, parts(key)) {
-            (Raw::Text(text), Some((_, "ttl" | "negative_ttl"))) => text.trim().to_owned(),
-            _ => vault::shown(raw),
+            (Raw::Text(text), Some((_, KEY))) => vec![text.clone()],
+            _ => Vec::new(),
         }
     }
 }
@@ -156,11 +154,11 @@ const WAY: Way = Way {
 
 /// Services of this sort.
 #[derive(Debug)]
-struct Dns(Arc<dyn Dial>, Arc<Vault>);
+struct Dns(Arc<dyn Dial>);
 
 /// Returns the provider, for a program's list of APIs.
-pub fn provider(vault: Arc<Vault>) -> Arc<dyn ApiProvider> {
-    Arc::new(Dns(Arc::new(Network), vault))
+pub fn provider() -> Arc<dyn ApiProvider> {
+    Arc::new(Dns(Arc::new(Network)))
 }
 
 impl ApiProvider for Dns {
@@ -170,7 +168,7 @@ impl ApiProvider for Dns {
     }
 
     fn kinds(&self) -> Vec<Arc<dyn Kind>> {
-        vec![kind(&self.1)]
+        vec![kind()]
     }
 
     fn connect(&self, block: &Provider, folder: &Path) -> Result<Arc<dyn Connection>, Vec<Problem>> {
@@ -184,8 +182,7 @@ impl ApiProvider for Dns {
         let (Some(tls), Some(first)) = (tls, endpoints.first()) else { return Err(problems) };
         let name = first.origin();
         let http = Client::new(endpoints, tls, Arc::clone(&self.0), Duration::from_secs(30));
-        let (kind, vault) = (kind(&self.1), Arc::clone(&self.1));
-        Ok(Arc::new(Api::new(Zones { name, http, token: Token(token), kind, vault })))
+        Ok(Arc::new(Api::new(Zones { name, http, token: Token(token), kind: kind() })))
     }
 }
 
@@ -247,16 +244,13 @@ struct Zones {
     http: Client,
     token: Token,
     kind: Arc<dyn Kind>,
-    vault: Arc<Vault>,
 }
 
 /// A zone as it was read.
 #[derive(Debug)]
 struct Zone {
     times: BTreeMap<String, u32>,
-    /// What stands for the key.
-    transfer_key: Raw,
-    kept: Kept,
+    transfer_key: String,
     version: u64,
     ledgers: Ledgers,
 }
@@ -266,8 +260,6 @@ struct Zone {
 struct Said {
     times: BTreeMap<String, u32>,
     transfer_key: String,
-    /// Only those see it who see the key, too.
-    private: Kept,
     comment: String,
     version: u64,
 }
@@ -277,7 +269,6 @@ struct Said {
 struct Change {
     times: BTreeMap<String, u32>,
     transfer_key: Option<String>,
-    private: Option<Kept>,
     comment: Option<String>,
 }
 
@@ -346,19 +337,18 @@ impl Objects for Zones {
     }
 
     async fn look(&self, zone: &String) -> Result<Zone, Failed> {
-        let Said { times, transfer_key, private: kept, comment, version } =
+        let Said { times, transfer_key, comment, version } =
             self.call(Method::GET, &format!("/zones/{zone}"), None).await?;
         let comment = Some(comment.as_str()).filter(|comment| !comment.is_empty());
-        self.vault.learn(&kept);
-        let ledgers = Ledgers::read(&COMMENT, zone, None, comment).with_secrets(&self.vault);
-        Ok(Zone { times, transfer_key: self.vault.seal(&transfer_key), kept, version, ledgers })
+        let ledgers = Ledgers::read(&COMMENT, zone, None, comment);
+        Ok(Zone { times, transfer_key, version, ledgers })
     }
 
     fn item(&self, zone: &Zone, (_, key): &ItemName) -> Result<ItemReading, Unreadable> {
         let seconds = parts(key).and_then(|(_, name)| zone.times.get(name));
         let raw = match (seconds, parts(key)) {
             (Some(seconds), _) => Raw::Text(seconds.to_string()),
-            (None, Some((_, KEY))) => zone.transfer_key.clone(),
+            (None, Some((_, KEY))) => Raw::Text(zone.transfer_key.clone()),
             (None, _) => Raw::Absent,
         };
         let layer = Layer { value: Some(self.kind.show(key, &raw)), source: None };
@@ -375,7 +365,7 @@ impl Objects for Zones {
         for ((_, key), want) in items {
             let (Some((_, name)), Raw::Text(text)) = (parts(key), want) else { continue };
             if name == KEY {
-                change.transfer_key = self.vault.open(want).filter(|_| **want != zone.transfer_key);
+                change.transfer_key = Some(text.clone()).filter(|key| *key != zone.transfer_key);
                 continue;
             }
             let seconds = text.trim().parse().ok().filter(|seconds| zone.times.get(name) != Some(seconds));
@@ -387,7 +377,6 @@ impl Objects for Zones {
     fn carry(&self, zone: &Zone, change: &mut Change, ledger: &Ledger) -> Result<(), NoRoom> {
         let whole = zone.ledgers.with(zone.ledgers.text(), ledger)?;
         change.comment = (whole.as_deref() != zone.ledgers.whole()).then(|| whole.unwrap_or_default());
-        change.private = Some(self.vault.keep(zone.ledgers.after(ledger))).filter(|kept| *kept != zone.kept);
         Ok(())
     }
 
@@ -404,21 +393,19 @@ struct Service(Arc<Mutex<BTreeMap<String, Said>>>);
 impl Service {
     fn new() -> Self {
         let times = ["ttl", "negative_ttl"].map(|name| (name.to_owned(), 3600)).into();
-        let (transfer_key, private) = ("first key".to_owned(), Kept::new());
-        let zone = Said { times, transfer_key, private, comment: "people's".to_owned(), version: 1 };
+        let transfer_key = "first key".to_owned();
+        let zone = Said { times, transfer_key, comment: "people's".to_owned(), version: 1 };
         Self(Arc::new(Mutex::new([("home.example".to_owned(), zone)].into())))
     }
 
-    fn connect(&self, vault: &Arc<Vault>) -> Arc<dyn Connection> {
+    fn apis(&self) -> (Apis, Host) {
         let texts = [("endpoint", "http://localhost:8053"), ("token", "secret")];
         let attributes = texts.map(|(name, text)| (name.to_owned(), Value::from(text))).into();
         let address = Address::new("provider", "dns");
         let blocks = [(address.clone(), Provider { address: address.clone(), attributes })].into();
         let api = resource::Api { provider: "dns".to_owned(), endpoint: "http://localhost:8053".to_owned() };
         let host = Host { name: "dns".to_owned(), address, transport: Transport::Api(api), become_: Become::No };
-        Apis::new(vec![Arc::new(Dns(Arc::new(self.clone()), Arc::clone(vault)))], &blocks, Path::new("."))
-            .unwrap()
-            .connect(&host)
+        (Apis::new(vec![Arc::new(Dns(Arc::new(self.clone())))], &blocks, Path::new(".")).unwrap(), host)
     }
 
     /// Returns the status and the content of an answer.
@@ -435,7 +422,6 @@ impl Service {
             let change: Change = serde_json::from_slice(body).unwrap();
             zone.times.extend(change.times);
             zone.transfer_key = change.transfer_key.unwrap_or_else(|| zone.transfer_key.clone());
-            zone.private = change.private.unwrap_or_else(|| zone.private.clone());
             zone.comment = change.comment.unwrap_or_else(|| zone.comment.clone());
             zone.version += 1;
         }
@@ -475,29 +461,26 @@ impl Dial for Service {
     }
 }
 
-struct InMemory(Service, Arc<dyn Connection>, Arc<Vault>);
+struct InMemory(Service, Arc<dyn Connection>);
 
-/// Returns the vault of a state whose key is `key`. A program uses the key in its folder.
-fn vault_of(key: u64) -> Arc<Vault> {
-    Arc::new(Vault::new(move |secret| {
-        let mut hasher = DefaultHasher::new();
-        (key, secret).hash(&mut hasher);
-        format!("{:016x}", hasher.finish())
-    }))
+/// Returns the connection as the engine has it, in a checkout of its own whose user has a key.
+fn guarded(service: &Service) -> Arc<dyn Connection> {
+    let keyring = Keyring::new(Some("the key of the team".to_owned()), None);
+    let (apis, host) = service.apis();
+    Vault::new([("dns_zone", kind())].into(), keyring).connector(Arc::new(apis)).connect(&host)
 }
 
 impl InMemory {
     fn new() -> Self {
         let service = Service::new();
-        let vault = vault_of(1);
-        let connection = service.connect(&vault);
-        Self(service, connection, vault)
+        let (apis, host) = service.apis();
+        Self(service, apis.connect(&host))
     }
 }
 
 impl Fixture for InMemory {
     fn kind(&self) -> Arc<dyn Kind> {
-        kind(&self.2)
+        kind()
     }
 
     fn connection(&self) -> Arc<dyn Connection> {
@@ -513,7 +496,7 @@ impl Fixture for InMemory {
             spellings,
         };
         let key = ItemKey(format!("home.example/{KEY}"));
-        let (after, foreign) = (self.2.seal("ours"), self.2.seal("theirs"));
+        let (after, foreign) = (text("ours"), text("theirs"));
         vec![
             sample("ttl", "300", vec![text(" 300")]),
             sample("negative_ttl", "30", vec![]),
@@ -527,7 +510,7 @@ impl Fixture for InMemory {
         let mut zones = self.0.0.lock().unwrap();
         let zone = zones.get_mut(zone).unwrap();
         if name == KEY {
-            zone.transfer_key = self.2.open(raw).unwrap();
+            zone.transfer_key.clone_from(text);
         } else {
             zone.times.insert(name.to_owned(), text.parse().unwrap());
         }
@@ -539,8 +522,8 @@ impl Fixture for InMemory {
         zones
             .iter()
             .map(|(name, zone)| {
-                let Said { times, transfer_key, private, comment, .. } = zone;
-                (name.clone(), format!("{times:?} {transfer_key} {private:?} {comment}"))
+                let Said { times, transfer_key, comment, .. } = zone;
+                (name.clone(), format!("{times:?} {transfer_key} {comment}"))
             })
             .collect()
     }
@@ -548,10 +531,10 @@ impl Fixture for InMemory {
 
 tune_testkit::contract!(InMemory::new());
 
-/// A secret is changed and put back, by another checkout with another key, and nothing that people see ever holds it.
+/// A secret is changed and put back, by another checkout, and nothing that people see ever holds it.
 #[tokio::test]
 async fn a_secret_stays_on_its_object() {
-    let (service, vault) = (Service::new(), vault_of(1));
+    let service = Service::new();
     let name = ("dns_zone".to_owned(), ItemKey(format!("home.example/{KEY}")));
     let batch = |run: u64, before: &Raw, after: &Raw, entry: Option<LedgerEntry>| Batch {
         lineage: "one".to_owned(),
@@ -570,28 +553,27 @@ async fn a_secret_stays_on_its_object() {
         deadline: Duration::from_secs(10),
         restore_after: None,
     };
-    let (first, ours) = (vault.seal("first key"), vault.seal("ours"));
+    let lookups = vec![Lookup { kind: name.0.clone(), keys: [name.1.clone()].into() }];
+    let (connection, request) = (guarded(&service), ReadRequest { lookups, ..ReadRequest::default() });
+    let first = connection.read(&request).await.unwrap().item(&name.0, &name.1).cloned().unwrap().unwrap().raw;
+    assert!(first.is_secret());
+    let ours = Raw::Text("ours".to_owned());
     let entry = LedgerEntry { original: Some(first.clone()), ours: vec![ours.clone()], ..LedgerEntry::default() };
-    let outcomes = service.connect(&vault).apply(&batch(1, &first, &ours, Some(entry))).await.unwrap();
+    let outcomes = connection.apply(&batch(1, &first, &ours, Some(entry))).await.unwrap();
     assert_eq!(outcomes, [Outcome::Done]);
     let zone = service.0.lock().unwrap()["home.example"].clone();
     assert_eq!(zone.transfer_key, "ours");
-    assert!(!zone.comment.contains("first key") && zone.private.values().any(|secret| secret == "first key"));
+    assert!(!zone.comment.contains("first key"));
 
-    let vault = vault_of(2);
-    let connection = service.connect(&vault);
-    let lookups = vec![Lookup { kind: name.0.clone(), keys: [name.1.clone()].into() }];
-    let reading = connection.read(&ReadRequest { lookups, ..ReadRequest::default() }).await.unwrap();
+    let connection = guarded(&service);
+    let reading = connection.read(&request).await.unwrap();
     let there = reading.facts.ledgers.unwrap()[0].entries[&name].clone();
     let live = reading.readings["dns_zone"].items[&name.1].as_ref().unwrap().raw.clone();
     assert!(there.ours.contains(&live), "it is known as ours, whatever the key");
     let original = there.original.clone().unwrap();
     assert_eq!(connection.apply(&batch(2, &live, &original, Some(there))).await.unwrap(), [Outcome::Done]);
     let zone = service.0.lock().unwrap()["home.example"].clone();
-    assert_eq!(
-        (zone.transfer_key.as_str(), zone.comment.as_str(), zone.private),
-        ("first key", "people's", Kept::new())
-    );
+    assert_eq!((zone.transfer_key.as_str(), zone.comment.as_str()), ("first key", "people's"));
 }
 
 fn resource_change(before: &Raw, after: &Raw) -> item::Change {
@@ -604,7 +586,7 @@ fn ledger(epoch: u64, entries: Entries) -> Ledger {
 
 #[test]
 fn a_program_registers_the_provider_by_its_name() {
-    let provider = provider(vault_of(1));
+    let provider = provider();
     assert_eq!(provider.schema().kind, "dns");
     assert!(provider.kinds().iter().all(|kind| kind.schema().provider == Some("dns")));
 }

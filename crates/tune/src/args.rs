@@ -2,12 +2,14 @@
 //! stand in its own file; their doc comments are the help.
 
 use std::path::PathBuf;
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use clap::{ArgAction, ArgMatches, Args, FromArgMatches, Parser, Subcommand};
 use tune_core::Address;
 
 use crate::commands;
+use crate::secrets::Secrets;
 
 /// Tunes clusters that already run, and restores what was there before.
 ///
@@ -57,6 +59,10 @@ pub(crate) struct Global {
     /// Prints without colours, as `NO_COLOR` does.
     #[arg(long, global = true)]
     pub(crate) no_color: bool,
+
+    /// What [`Secrets::of`] has made for this folder.
+    #[arg(skip)]
+    pub(crate) secrets: OnceLock<Secrets>,
 }
 
 /// What to do.
@@ -96,19 +102,21 @@ impl Command {
 /// Values for the configuration's variables, in the order of the command line.
 #[derive(Debug)]
 pub(crate) struct VariableOptions {
-    /// Every `-var` and `-var-file`.
+    /// Every `-var`, `-var-file` and `-var-command`.
     pub(crate) given: Vec<Given>,
     /// Whether a person may be asked for what is missing.
     pub(crate) input: bool,
 }
 
-/// One `-var` or `-var-file`.
+/// One option that gives values.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Given {
     /// `-var NAME=VALUE`.
     Variable(String),
     /// `-var-file FILE`.
     File(PathBuf),
+    /// `-var-command NAME=COMMAND`.
+    Command(String),
 }
 
 /// The options as clap knows them: it keeps values by name, and their order has to be put together again.
@@ -119,9 +127,13 @@ struct TypedVariables {
     #[arg(long, value_name = "NAME=VALUE", action = ArgAction::Append)]
     var: Vec<String>,
 
-    /// Takes values from a file. Can be repeated.
+    /// Takes values from a file. One that `sops` or `age` has encrypted is opened, and its values are sensitive. Can be repeated.
     #[arg(long, value_name = "FILE", action = ArgAction::Append)]
     var_file: Vec<PathBuf>,
+
+    /// Gives a variable what a command of the shell prints, as a sensitive value. Can be repeated.
+    #[arg(long, value_name = "NAME=COMMAND", action = ArgAction::Append)]
+    var_command: Vec<String>,
 
     /// Whether to ask for missing values on a terminal.
     #[arg(long, value_name = "BOOL", default_value_t = true, action = ArgAction::Set)]
@@ -134,7 +146,8 @@ impl FromArgMatches for VariableOptions {
         let places = |name: &str| matches.indices_of(name).into_iter().flatten();
         let variables = places("var").zip(typed.var.into_iter().map(Given::Variable));
         let files = places("var_file").zip(typed.var_file.into_iter().map(Given::File));
-        let mut given: Vec<(usize, Given)> = variables.chain(files).collect();
+        let commands = places("var_command").zip(typed.var_command.into_iter().map(Given::Command));
+        let mut given: Vec<(usize, Given)> = variables.chain(files).chain(commands).collect();
         given.sort_by_key(|(place, _)| *place);
         let asks = std::env::var_os("TUNE_INPUT").is_none_or(|value| value != "0" && value != "false");
         Ok(Self { given: given.into_iter().map(|(_, given)| given).collect(), input: typed.input && asks })

@@ -8,19 +8,20 @@ use std::time::Duration;
 use clap::Args;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
+use tune_core::secret::masked_forms;
 use tune_core::text;
 use tune_forge::ci::{Job, PullRequest};
 use tune_forge::marker::Key;
 use tune_forge::message::{Frame, Message};
 use tune_forge::{Forge, ForgeError, Outcome, Place, Repository, Target, summary};
 
+pub(crate) use self::place::job;
 use crate::args::{Global, parse_duration};
 use crate::exit::Failure;
 use crate::identity;
 use crate::project::Project;
 use crate::render::diagnostic::{self, Notice};
 use crate::render::markdown::Comment;
-use crate::render::snippet::without_passwords;
 use crate::session;
 use crate::signals::Signals;
 use crate::terminal;
@@ -95,7 +96,7 @@ impl Announcement {
         let key = Key { name: self.name.clone(), folder: self.folder.clone() };
         let frame = Frame::new(key, job);
         // Byte for byte, so it still fits.
-        let text = without_passwords(&self.comment.text(self.called(), frame.room()));
+        let text = masked_forms(&self.comment.text(self.called(), frame.room()));
         let message = frame.around(&text, !is_issue || self.comment.has_work());
         (text, message)
     }
@@ -114,7 +115,7 @@ fn harmless(notice: &Notice) -> Notice {
     let mut notice = notice.clone();
     let labels = notice.places.iter_mut().map(|place| &mut place.label);
     for text in notice.causes.iter_mut().chain(&mut notice.help).chain(labels).chain([&mut notice.message]) {
-        *text = without_passwords(text);
+        *text = masked_forms(text);
     }
     notice
 }

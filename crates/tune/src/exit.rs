@@ -109,6 +109,10 @@ impl From<StoreError> for Failure {
                 "bring a copy of the export with `tune state import FILE`, or rebuild the state from the hosts with \
                  `tune state import -from-hosts`",
             )),
+            StoreError::Sealed { .. } => Self::new(notice.help(
+                "give its key in `TUNE_KEY`, or in `TUNE_OLD_KEY` if it was changed since; if it is lost, move `.tune` away, \
+                 and the systems tell what they remember",
+            )),
             StoreError::OpenRun { .. } => {
                 Self::new(notice.help(
                     "settle it first with `tune apply`; where its host is gone, that says how to go on without it",

@@ -10,6 +10,7 @@ use tune_core::contract::{Kind, Kinds};
 use tune_core::problem::Explanation;
 use tune_core::schema::KindSchema;
 use tune_core::source::Sources;
+use tune_engine::{Keyring, Vault};
 use tune_remote::HostKind;
 
 /// Returns every kind whose items live on hosts, by name.
@@ -30,6 +31,11 @@ pub(crate) fn all() -> Kinds {
 
 /// Returns every kind, by name; files that resources name lie below `folder`, the configuration's.
 pub(crate) fn in_folder(folder: &Path) -> Kinds {
+    Vault::new(unguarded(folder), Keyring::default()).kinds()
+}
+
+/// Returns the same as the providers wrote them, for a vault to stand before.
+pub(crate) fn unguarded(folder: &Path) -> Kinds {
     let mut all: Kinds = on_hosts().into_iter().map(|(name, kind)| (name, kind as Arc<dyn Kind>)).collect();
     let others = in_apis().into_iter().flat_map(|api| api.kinds()).chain([tune_talos::kind(folder)]);
     all.extend(others.map(|kind| (kind.schema().kind, kind)));

@@ -28,6 +28,7 @@ mod render;
 mod router;
 mod saved;
 mod scope;
+mod secrets;
 mod session;
 mod signals;
 mod terminal;

@@ -2,7 +2,6 @@
 //! named there without its value.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::io;
 use std::path::Path;
 
@@ -11,13 +10,14 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 use tune_config::Output;
 use tune_core::Value;
+use tune_engine::{StateFolder, StoreError};
 
 use crate::exit::Failure;
 use crate::render::diagnostic::{self, Notice};
 use crate::terminal;
 
-/// The file, in the folder of the configuration.
-const FILE: &str = ".tune/outputs.json";
+/// The file, in the folder of the state.
+const FILE: &str = "outputs.json";
 /// The file's format. One that is newer is refused.
 const FORMAT: u32 = 1;
 
@@ -44,13 +44,13 @@ struct File {
 
 /// Keeps the outputs of an apply, in the place of those of the one before. What was applied is applied, so a failure here is
 /// said, and no error.
-pub(crate) fn keep(folder: &Path, outputs: &BTreeMap<String, Output>) {
+pub(crate) fn keep(folder: &StateFolder, outputs: &BTreeMap<String, Output>) {
     if let Err(failure) = write(folder, outputs) {
         terminal::complain(&diagnostic::text(&failure.notices, terminal::width()));
     }
 }
 
-fn write(folder: &Path, outputs: &BTreeMap<String, Output>) -> Result<(), Failure> {
+fn write(folder: &StateFolder, outputs: &BTreeMap<String, Output>) -> Result<(), Failure> {
     let path = folder.join(FILE);
     if outputs.is_empty() && !path.exists() {
         return Ok(());
@@ -58,11 +58,11 @@ fn write(folder: &Path, outputs: &BTreeMap<String, Output>) -> Result<(), Failur
     let outputs = outputs.iter().map(|(name, output)| (name.clone(), Kept::of(output))).collect();
     let mut text = serde_json::to_string_pretty(&File { format: FORMAT, outputs }).map_err(io::Error::from)?;
     text.push('\n');
-    tune_engine::file::write(&path, text.as_bytes()).map_err(|error| unusable(&path, &error.to_string()))
+    folder.write(&path, text).map_err(|error| unusable(&path, &error.to_string()))
 }
 
 /// Does what [`read`] does for a plan, which is no worse without them.
-pub(crate) fn seen(folder: &Path) -> Outputs {
+pub(crate) fn seen(folder: &StateFolder) -> Outputs {
     read(folder).unwrap_or_else(|failure| {
         terminal::complain(&diagnostic::text(&failure.notices, terminal::width()));
         Outputs::new()
@@ -70,14 +70,16 @@ pub(crate) fn seen(folder: &Path) -> Outputs {
 }
 
 /// Returns the outputs of the last apply; none before the first one.
-pub(crate) fn read(folder: &Path) -> Result<Outputs, Failure> {
+pub(crate) fn read(folder: &StateFolder) -> Result<Outputs, Failure> {
     let path = folder.join(FILE);
-    let text = match fs::read_to_string(&path) {
-        Ok(text) => text,
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Outputs::new()),
-        Err(error) => return Err(unusable(&path, &error.kind().to_string())),
+    let text = match folder.read(&path) {
+        Ok(Some(file)) => file.content,
+        Ok(None) => return Ok(Outputs::new()),
+        Err(StoreError::Io { source, .. }) => return Err(unusable(&path, &source.kind().to_string())),
+        Err(StoreError::Damaged { what, .. }) => return Err(unusable(&path, &what)),
+        Err(error) => return Err(error.into()),
     };
-    match serde_json::from_str::<File>(&text) {
+    match serde_json::from_slice::<File>(&text) {
         Ok(file) if file.format == FORMAT => Ok(file.outputs),
         Ok(file) => Err(unusable(&path, &format!("it has the format {}, of a newer version", file.format))),
         Err(error) => Err(unusable(&path, &error.to_string())),
@@ -180,6 +182,8 @@ fn type_of(value: &Value) -> Json {
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use super::*;
 
     fn output(value: Value, sensitive: bool) -> Output {
@@ -190,30 +194,30 @@ mod tests {
     fn what_was_kept_is_read_again_without_secrets() {
         let folder = tempfile::tempdir().unwrap();
         fs::create_dir(folder.path().join(".tune")).unwrap();
-        assert!(read(folder.path()).unwrap().is_empty());
+        assert!(read(&folder.path().into()).unwrap().is_empty());
         let outputs = BTreeMap::from([
             ("list".to_owned(), output(Value::List(vec![Value::from("a"), Value::from(true)]), false)),
             ("pw".to_owned(), output(Value::from("hunter2"), true)),
         ]);
-        write(folder.path(), &outputs).unwrap();
-        let text = fs::read_to_string(folder.path().join(FILE)).unwrap();
+        write(&folder.path().into(), &outputs).unwrap();
+        let text = fs::read_to_string(folder.path().join(".tune").join(FILE)).unwrap();
         assert!(!text.contains("hunter2"), "{text}");
-        let kept = read(folder.path()).unwrap();
+        let kept = read(&folder.path().into()).unwrap();
         assert_eq!(
             json!(kept["list"]),
             json!({"sensitive": false, "type": ["tuple", ["string", "bool"]], "value": ["a", true]})
         );
         assert_eq!(json!(kept["pw"]), json!({"sensitive": true, "type": "string", "value": null}));
-        write(folder.path(), &BTreeMap::new()).unwrap();
-        assert!(read(folder.path()).unwrap().is_empty());
+        write(&folder.path().into(), &BTreeMap::new()).unwrap();
+        assert!(read(&folder.path().into()).unwrap().is_empty());
     }
 
     #[test]
     fn a_file_of_a_newer_version_is_refused() {
         let folder = tempfile::tempdir().unwrap();
         fs::create_dir(folder.path().join(".tune")).unwrap();
-        fs::write(folder.path().join(FILE), r#"{"format": 2, "outputs": {}}"#).unwrap();
-        let causes = read(folder.path()).unwrap_err().notices.remove(0).causes;
+        fs::write(folder.path().join(".tune").join(FILE), r#"{"format": 2, "outputs": {}}"#).unwrap();
+        let causes = read(&folder.path().into()).unwrap_err().notices.remove(0).causes;
         assert_eq!(causes, ["it has the format 2, of a newer version"]);
     }
 

@@ -12,7 +12,7 @@ use tune_core::connection::ConnectionKinds;
 use tune_core::contract::Kinds;
 use tune_core::resource::{Host, Transport};
 use tune_core::source::{Source, Sources};
-use tune_engine::{Looked, Watch};
+use tune_engine::{Looked, Vault, Watch};
 
 use crate::args::{Given, Global, VariableOptions};
 use crate::exit::{Exit, Failure};
@@ -20,6 +20,7 @@ use crate::files::Folder;
 use crate::kinds;
 use crate::render::diagnostic::{self, Notice};
 use crate::router;
+use crate::secrets::{Secrets, helper};
 use crate::session::{self, Session};
 use crate::terminal;
 
@@ -121,7 +122,7 @@ pub(crate) async fn load(
     watch: &dyn Watch,
 ) -> Result<Project, Failure> {
     let folder = folder(global)?;
-    let words = Words::of(&folder);
+    let words = Words { kinds: session.engine.kinds.clone(), ..Words::of(&folder) };
     let empty = BTreeMap::from([("empty.tune.hcl".to_owned(), String::new())]);
     let is_configuration = |name: &String| name.ends_with(".tune.hcl");
     let is_gone = need == Need::Record && folder.list().is_ok_and(|names| !names.iter().any(is_configuration));
@@ -158,7 +159,19 @@ pub(crate) async fn load(
     let apis = router::apis(providers);
     project.configuration.hosts.extend(apis);
     project.answers = answers;
+    declare_secrets(&project, &Secrets::of(global)?.vault);
     Ok(project)
+}
+
+/// Tells the vault what is sensitive, before the state is read: it may hold a value that was not called so then.
+fn declare_secrets(project: &Project, vault: &Vault) {
+    let Configuration { variables, resources, hosts, .. } = &project.configuration;
+    let sensitive = variables.values().filter(|variable| variable.sensitive);
+    vault.never_repeat(sensitive.filter_map(|variable| variable.value.as_str().map(str::to_owned)));
+    let sensitive = resources.iter().filter(|(_, resource)| !resource.sensitive.is_empty());
+    let sensitive = sensitive.map(|(address, resource)| (address.clone(), resource.clone())).collect();
+    // The plan names the mistakes.
+    let _ = tune_core::plan::desired(&project.kinds, hosts, &sensitive);
 }
 
 impl Project {
@@ -264,29 +277,44 @@ pub(crate) fn inputs(variables: &VariableOptions) -> Result<Inputs, Failure> {
     }
     let mut notices = Vec::new();
     for given in &variables.given {
-        match given {
-            Given::Variable(text) => match text.split_once('=') {
-                Some((name, text)) => {
-                    let (name, text) = (name.trim().to_owned(), text.to_owned());
-                    inputs.arguments.push(Argument::Variable { name, text });
-                }
-                None => {
-                    notices.push(Notice::error("`-var` takes a name and a value").help("write `-var 'name=value'`"));
-                }
-            },
-            Given::File(path) => match text_of(path) {
-                Ok(text) => {
-                    inputs.arguments.push(Argument::File { name: path.to_string_lossy().into_owned(), text });
-                }
-                Err(error) => notices.push(Notice {
-                    causes: vec![error.to_string()],
-                    help: error.help().map(str::to_owned),
-                    ..Notice::error(format!("cannot read the file of variables `{}`", path.display()))
-                }),
-            },
+        match argument(given) {
+            Ok(argument) => inputs.arguments.push(argument),
+            Err(failure) => notices.extend(failure.notices),
         }
     }
     if notices.is_empty() { Ok(inputs) } else { Err(Failure { exit: Exit::Error, notices }) }
+}
+
+fn argument(given: &Given) -> Result<Argument, Failure> {
+    let named = |text: &str, option: &str, what: &str| {
+        let notice = Notice::error(format!("`{option}` takes a name and a {what}"));
+        let (name, text) =
+            text.split_once('=').ok_or_else(|| Failure::new(notice.help(format!("write `{option} 'name={what}'`"))))?;
+        Ok::<_, Failure>((name.trim().to_owned(), text.to_owned()))
+    };
+    match given {
+        Given::Variable(text) => named(text, "-var", "value").map(|(name, text)| Argument::Variable { name, text }),
+        Given::Command(text) => {
+            let (name, line) = named(text, "-var-command", "command")?;
+            let text = helper::printed_by(&name, &line).map_err(Failure::new)?;
+            Ok(Argument::Secret(Box::new(Argument::Variable { name, text })))
+        }
+        Given::File(path) => {
+            let unreadable = |error: FileError| {
+                Failure::new(Notice {
+                    causes: vec![error.to_string()],
+                    help: error.help().map(str::to_owned),
+                    ..Notice::error(format!("cannot read the file of variables `{}`", path.display()))
+                })
+            };
+            let name = path.to_string_lossy().into_owned();
+            let bytes = fs::read(path).map_err(|error| unreadable(FileError::Unreadable(error.kind().to_string())))?;
+            Ok(match helper::decrypted(path, &bytes) {
+                Some(text) => Argument::Secret(Box::new(Argument::File { name, text: text.map_err(Failure::new)? })),
+                None => Argument::File { name, text: tune_config::decoded(bytes).map_err(unreadable)? },
+            })
+        }
+    }
 }
 
 /// Returns the text of a file that the user named, wherever it is.

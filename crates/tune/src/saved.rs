@@ -9,13 +9,14 @@ use tune_core::plan::{Plan, Selection};
 use tune_engine::error::{SAVED_PLAN_FOREIGN, SAVED_PLAN_STALE};
 use tune_engine::saved_plan::{self, Origin, Promise, SavedPlan, SavedPlanError, Shown};
 use tune_engine::store::local::{self, OpenRun};
-use tune_engine::{Engine, Key};
+use tune_engine::{Engine, Key, Keyring, StoreError};
 
 use crate::args::Global;
 use crate::exit::{Exit, Failure};
 use crate::paint;
-use crate::project::{self, Project};
+use crate::project::Project;
 use crate::render::diagnostic::Notice;
+use crate::secrets::Secrets;
 
 /// So many differences are listed; whoever reads the first few knows enough.
 const LISTED: usize = 20;
@@ -28,6 +29,7 @@ pub(crate) struct Destination {
     path: PathBuf,
     /// Not there before the state is.
     key: Option<Key>,
+    keyring: Keyring,
 }
 
 /// A saved plan that is to be applied.
@@ -45,8 +47,8 @@ impl Destination {
     pub(crate) fn of(global: &Global, name: &Path) -> Result<Self, Failure> {
         let path = global.chdir.join(name);
         saved_plan::check(&path).map_err(|error| refused("save the plan in", name, &error))?;
-        let key = local::read_key(project::folder(global)?.path())?;
-        Ok(Self { name: name.to_owned(), path, key })
+        let key = local::read_key(Secrets::of(global)?.state.clone())?;
+        Ok(Self { name: name.to_owned(), path, key, keyring: Secrets::of(global)?.keyring.clone() })
     }
 
     /// Saves a plan, and returns what to say about it.
@@ -60,7 +62,7 @@ impl Destination {
     ) -> Result<String, Failure> {
         let key = self.key.clone().unwrap_or_else(Key::of_nobody);
         let promise = promise(engine, project, selection, plan, &key);
-        saved_plan::write(&self.path, &SavedPlan { promise, shown }, &key)
+        saved_plan::write(&self.path, &SavedPlan { promise, shown }, &key, &self.keyring)
             .map_err(|error| refused("save the plan in", &self.name, &error))?;
         let name = tune_core::text::visible(&self.name.to_string_lossy(), 500);
         let word = tune_core::text::shell_word(&name);
@@ -80,8 +82,8 @@ impl Destination {
 /// Reads what a saved plan shows, wherever it was saved. It may have been in other hands, so a terminal finds nothing in it
 /// that it could obey but colours.
 pub(crate) fn shown(global: &Global, name: &Path) -> Result<Shown, Failure> {
-    let key = local::read_key(project::folder(global)?.path())?;
-    let shown = saved_plan::read_shown(&global.chdir.join(name), key.as_ref());
+    let key = local::read_key(Secrets::of(global)?.state.clone())?;
+    let shown = saved_plan::read_shown(&global.chdir.join(name), key.as_ref(), &Secrets::of(global)?.keyring);
     let shown = shown.map_err(|error| refused("use the saved plan", name, &error))?;
     Ok(Shown { text: paint::again(&shown.text), ..shown })
 }
@@ -90,7 +92,7 @@ impl Saved {
     /// Reads a saved plan.
     pub(crate) fn read(global: &Global, name: &Path) -> Result<Self, Failure> {
         let key = key(global)?;
-        let plan = saved_plan::read(&global.chdir.join(name), &key);
+        let plan = saved_plan::read(&global.chdir.join(name), &key, &Secrets::of(global)?.keyring);
         let plan = plan.map_err(|error| refused("use the saved plan", name, &error))?;
         Ok(Self { name: name.to_owned(), plan, key })
     }
@@ -147,8 +149,7 @@ fn promise(engine: &Engine, project: &Project, selection: &Selection, plan: &Pla
 
 /// Returns the key of the state beside the configuration.
 fn key(global: &Global) -> Result<Key, Failure> {
-    let folder = project::folder(global)?;
-    local::read_key(folder.path())?.ok_or_else(|| {
+    local::read_key(Secrets::of(global)?.state.clone())?.ok_or_else(|| {
         let notice = Notice::error("there is no key here to seal a plan with, or to tell that one is genuine");
         Failure::new(Notice { code: Some(SAVED_PLAN_FOREIGN), ..notice }.help(
             "save and apply plans beside their state, in `.tune`; before the first apply, `tune state init` makes both",
@@ -163,6 +164,9 @@ fn refused(what: &str, name: &Path, error: &SavedPlanError) -> Failure {
     Failure {
         exit: Exit::Error,
         notices: vec![match error {
+            SavedPlanError::Store(StoreError::Sealed { .. }) => {
+                notice.help("give the key that it was saved with in `TUNE_KEY`")
+            }
             SavedPlanError::Store(_) => notice,
             SavedPlanError::InTheWay => notice.help("choose another name, or remove that file"),
             _ => notice.help("make it anew with `tune plan -out=FILE`"),

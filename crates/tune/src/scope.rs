@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use tune_core::Address;
 use tune_core::plan::{Plan, Selection};
+use tune_core::secret;
 use tune_core::state::{RunRecord, State};
 use tune_core::text::shell_word;
 
@@ -90,6 +91,11 @@ pub(crate) fn again(
     for given in &variables.given {
         match given {
             Given::File(path) => add("var-file", &path.to_string_lossy()),
+            Given::Variable(text) if !secret::find(text).is_empty() => {}
+            Given::Command(text) => {
+                let (name, line) = text.split_once('=').unwrap_or_default();
+                add("var-command", &format!("{name}={}", secret::redacted(line)));
+            }
             Given::Variable(text) => {
                 let name = text.split('=').next().unwrap_or_default().trim();
                 if project.configuration.variables.get(name).is_some_and(|variable| !variable.sensitive) {

@@ -1,7 +1,7 @@
 //! What every command that looks at hosts shares: the engine, the reading, and what is said while it lasts.
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -27,6 +27,7 @@ use crate::policy;
 use crate::project::Project;
 use crate::render::diagnostic::{self, Notice};
 use crate::router::Router;
+use crate::secrets::Secrets;
 use crate::signals::Signals;
 use crate::terminal;
 
@@ -56,12 +57,13 @@ pub(crate) struct Session {
 }
 
 /// Returns a session; it opens nothing yet.
-pub(crate) fn begin(global: &Global) -> Session {
+pub(crate) fn begin(global: &Global) -> Result<Session, Failure> {
     begin_with(global, false)
 }
 
 /// The same; with `record`, everything that is read is kept.
-pub(crate) fn begin_with(global: &Global, record: bool) -> Session {
+pub(crate) fn begin_with(global: &Global, record: bool) -> Result<Session, Failure> {
+    let vault = &Secrets::of(global)?.vault;
     let mut options = Options::new(runtime_dir(), by());
     options.ssh_config = std::env::var_os(SSH_CONFIG).filter(|path| !path.is_empty()).map(absolute);
     let hosts = SshConnector::new(kinds::on_hosts(), options);
@@ -71,16 +73,12 @@ pub(crate) fn begin_with(global: &Global, record: bool) -> Session {
         Some(number) => Limits { parallelism: number, reads: number, ..Limits::default() },
         None => Limits::default(),
     };
-    let mut connector = Arc::clone(&router) as Arc<dyn Connector>;
+    let mut connector = vault.connector(Arc::clone(&router) as Arc<dyn Connector>);
     let recorder = record.then(|| Arc::new(Recorder::new(Arc::clone(&connector))));
     if let Some(recorder) = &recorder {
         connector = Arc::clone(recorder) as Arc<dyn Connector>;
     }
-    Session {
-        engine: Engine::new(connector, kinds::in_folder(&folder), Arc::new(SystemClock), limits),
-        router,
-        recorder,
-    }
+    Ok(Session { engine: Engine::new(connector, vault.kinds(), Arc::new(SystemClock), limits), router, recorder })
 }
 
 /// Returns who runs this: `user@machine`.
@@ -89,37 +87,52 @@ pub(crate) fn by() -> String {
 }
 
 /// Opens the state and holds its lock; says what had to be mended.
-pub(crate) fn open_store(path: &Path, command: &str, global: &Global) -> Result<LocalStore, Failure> {
+pub(crate) fn open_store(command: &str, global: &Global) -> Result<LocalStore, Failure> {
     let holder = Holder::this_process(command, SystemClock.now());
-    let store = LocalStore::open(path, &holder, global.lock_timeout)?;
+    let Secrets { state, vault, .. } = Secrets::of(global)?;
+    let store = LocalStore::open(state.clone(), &holder, global.lock_timeout)?.guarded(vault)?;
     let warnings: Vec<Notice> = store.warnings().iter().map(|text| Notice::warning(text.as_str())).collect();
     terminal::complain(&diagnostic::text(&warnings, terminal::width()));
     Ok(store)
 }
 
-/// Returns the last export; an empty one if there is no state yet. Creates nothing and takes no lock.
-pub(crate) fn read_export(path: &Path) -> Result<Export, Failure> {
-    let empty = || Export { state: State::default(), runs: Vec::new(), open_run: None };
-    Ok(tune_engine::local::read_export(path)?.unwrap_or_else(empty))
+/// Ends the work with the state: says what became of secrets that stood in the clear.
+pub(crate) fn close_store(store: &LocalStore, global: &Global) -> Result<(), Failure> {
+    let secrets = Secrets::of(global)?;
+    let mut warnings = secrets.warnings();
+    warnings.extend(
+        store.release_originals(&secrets.vault).err().map(|error| Notice { warning: true, ..Notice::caused(&error) }),
+    );
+    terminal::complain(&diagnostic::after_plan(&warnings, terminal::width()));
+    Ok(())
+}
+
+/// Returns the last export, without secrets; an empty one if there is no state yet. Creates nothing and takes no lock.
+pub(crate) fn read_export(global: &Global) -> Result<Export, Failure> {
+    let Secrets { state, vault, .. } = Secrets::of(global)?;
+    let mut export = local::read_export(state.clone())?.unwrap_or_default();
+    local::introduce(state, vault, &export.state)?;
+    vault.clean(&mut export.state, &mut export.runs);
+    Ok(export)
 }
 
 /// Opens the state of a configuration, as [`open_store`] does. What was copied with the folder of another one stays aside.
 pub(crate) fn open_own_store(project: &Project, command: &str, global: &Global) -> Result<LocalStore, Failure> {
-    if let Some(notice) = copied(project) {
+    if let Some(notice) = copied(project, global) {
         local::set_copy_aside(&project.path)?;
         terminal::complain(&diagnostic::text(&[notice], terminal::width()));
     }
-    open_store(&project.path, command, global)
+    open_store(command, global)
 }
 
 /// Returns the last export of a configuration's own state, as [`read_export`] does.
-pub(crate) fn read_own_export(project: &Project) -> Result<Export, Failure> {
-    let mut export = match copied(project) {
+pub(crate) fn read_own_export(project: &Project, global: &Global) -> Result<Export, Failure> {
+    let mut export = match copied(project, global) {
         Some(notice) => {
             terminal::complain(&diagnostic::text(&[notice], terminal::width()));
             Export::default()
         }
-        None => read_export(&project.path)?,
+        None => read_export(global)?,
     };
     export.state = remembered(project, &export.state, false);
     Ok(export)
@@ -127,9 +140,10 @@ pub(crate) fn read_own_export(project: &Project) -> Result<Export, Failure> {
 
 /// Says it where the state came here with a copy of another folder, which is still there, and nothing shows that both are
 /// one configuration. Whoever begins something new with a copy must not put back what the first one set.
-fn copied(project: &Project) -> Option<Notice> {
-    let other = local::copied_from(&project.path)?;
-    let state = read_export(&project.path).ok()?.state;
+fn copied(project: &Project, global: &Global) -> Option<Notice> {
+    let folder = &Secrets::of(global).ok()?.state;
+    let other = local::copied_from(folder.clone())?;
+    let state = local::read_export(folder.clone()).ok()??.state;
     let identity = Identity { name: project.configuration.name.clone(), origin: identity::origin(&project.path) };
     let is_same = identity.kinship(&state.identity) == Kinship::Same;
     let message = format!("the state here is a copy of the one in `{}`, and is not used", other.display());

@@ -222,23 +222,9 @@ impl Cluster {
         Ok(listed.all.into_iter().map(|object| object.metadata).collect())
     }
 
-    /// Returns the objects that carry an annotation, each by its namespace and its name, with the text of it.
-    pub(crate) async fn annotated(
-        &self,
-        of: &Collection,
-        parameters: ListParams,
-        annotation: &str,
-    ) -> Result<Vec<(String, String, String)>, Failure> {
-        #[derive(Default, Deserialize)]
-        #[serde(default)]
-        struct Metadata {
-            namespace: String,
-            name: String,
-            annotations: BTreeMap<String, String>,
-        }
-        let all: Vec<Metadata> = self.metadata(of, None, parameters).await?;
-        let carrying = all.into_iter().filter_map(|mut it| Some((it.annotations.remove(annotation)?, it)));
-        Ok(carrying.map(|(text, it)| (it.namespace, it.name, text)).collect())
+    /// Reads what the server says of its own API at a path.
+    pub(crate) async fn at(&self, path: &str) -> Result<Json, Failure> {
+        self.send(http::Request::get(path).body(Vec::new()).map_err(kube::core::request::Error::BuildRequest)).await
     }
 
     /// Reads one object.
@@ -260,7 +246,7 @@ impl Cluster {
         let name = metadata["name"].as_str().unwrap_or_default();
         let answer: Result<Json, Failure> =
             self.send(request.patch(name, &parameters, &Patch::<()>::Json(patch))).await;
-        answer.map(drop)
+        answer.map(drop).map_err(|failure| failure.about(to))
     }
 
     /// Makes an object. The server refuses it if there is one already.
@@ -395,9 +381,8 @@ impl Cluster {
             return Ok(found.clone());
         }
         let path = key.split('#').next().unwrap_or_default();
-        let request = http::Request::get(path).body(Vec::new()).map_err(kube::core::request::Error::BuildRequest);
         let gone = || Failure::Status { code: 404, message: UNKNOWN_KIND.to_owned() };
-        let answer: Json = self.send(request).await.map_err(|failure| match failure {
+        let answer = self.at(path).await.map_err(|failure| match failure {
             Failure::Status { code: 404, .. } => gone(),
             failure => failure,
         })?;

@@ -68,7 +68,7 @@ tune_core::codes! {
         "`tune` changes workloads that exist. `kubectl get deployments,statefulsets,daemonsets -A` lists them.";
     NOT_MANAGEABLE = "tune::kubernetes::not_manageable", "this setting cannot be changed here",
         "Its value does not stand in the workload as a text of its own: it comes from a Secret or a ConfigMap, it stands \
-         there twice, or it is a part of a shell script. Or its name says that it is a secret: keep that in a Secret.";
+         there twice, or it is a part of a shell script.";
     ONLY_POD = "tune::kubernetes::only_pod", "the workload is away while its pod is replaced",
         "There is one pod, or all are stopped before new ones start. Whoever uses the workload must bear that.";
     OWNED = "tune::kubernetes::owned", "somebody else writes this object too",

@@ -218,7 +218,7 @@ pub(crate) fn put<'a>(object: &mut Json, items: impl IntoIterator<Item = (&'a It
         }
         match want {
             Raw::Text(text) => set(object, &steps, serde_json::from_str(text).unwrap_or_default(), &mut added),
-            Raw::Absent | Raw::File(_) => remove(object, &steps, &mut added),
+            Raw::Absent | Raw::File(_) | Raw::Secret(_) => remove(object, &steps, &mut added),
         }
     }
     let now = added.into_iter().collect::<Vec<_>>().join(" ");

@@ -6,6 +6,7 @@ use std::io::ErrorKind;
 use kube::client::AuthError;
 use tune_api::Meaning;
 use tune_core::problem::Code;
+use tune_core::secret::{KnownSecrets, redacted};
 use tune_core::text::visible;
 
 use crate::codes::{NO_ANSWER, NO_KUBECONFIG, NOT_ALLOWED, REFUSED, UNVERIFIED};
@@ -45,6 +46,14 @@ impl From<std::io::Error> for Failure {
 }
 
 impl Failure {
+    /// Returns it without the secrets of an object. The server and its webhooks quote what they refuse.
+    pub(crate) fn about(mut self, object: &serde_json::Value) -> Self {
+        if let Self::Status { message, .. } = &mut self {
+            *message = KnownSecrets::in_json(object).removed_from(message);
+        }
+        self
+    }
+
     fn of_connection(error: &(dyn Error + 'static)) -> Self {
         let mut next = Some(error);
         while let Some(cause) = next {
@@ -117,7 +126,7 @@ impl tune_api::Failure for Failure {
             Self::Login(why) => format!("the login cannot be used: {}", visible(why, 300)),
             Self::Unverified => "the kubeconfig does not check the certificate of the API server".to_owned(),
             Self::Status { code: 401, .. } => "the API server does not know the user".to_owned(),
-            Self::Status { message, .. } => visible(message.trim_end_matches('.'), 500),
+            Self::Status { message, .. } => visible(&redacted(message.trim_end_matches('.')), 500),
             Self::Unreached(why) => format!("the API server cannot be reached: {}", visible(why, 300)),
             Self::Lost(why) => format!("the API server gave no answer: {}", visible(why, 300)),
         }

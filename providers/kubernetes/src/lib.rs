@@ -9,6 +9,7 @@
 
 mod around;
 mod asked;
+mod carriers;
 mod cilium;
 mod cluster;
 mod codes;
@@ -16,6 +17,7 @@ mod collection;
 mod custom;
 mod failure;
 mod helm;
+mod key_secret;
 mod maker;
 mod makers;
 mod names;

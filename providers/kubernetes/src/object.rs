@@ -294,7 +294,7 @@ pub(crate) fn reading(raw: Raw, running: Option<String>) -> ItemReading {
 pub(crate) fn text(raw: &Raw) -> Option<&str> {
     match raw {
         Raw::Text(text) => Some(text),
-        Raw::Absent | Raw::File(_) => None,
+        Raw::Absent | Raw::File(_) | Raw::Secret(_) => None,
     }
 }
 

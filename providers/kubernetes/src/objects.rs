@@ -6,20 +6,22 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::join;
-use kube::api::ListParams;
 use serde_json::Value as Json;
 use tune_api::ledgers::{Field, Ledgers, NoRoom};
 use tune_api::{Failure as _, Found, ItemName, Meaning, Objects, Rest};
 use tune_core::activation::Activation;
-use tune_core::contract::{ActivationRequest, ConnectionError, Kind, ReadRequest, Sent, TargetStatus, UNIT_FAILED};
+use tune_core::contract::{
+    ActivationRequest, ConnectionError, KeyRequest, Kind, ReadRequest, Sent, TargetStatus, UNIT_FAILED,
+};
 use tune_core::item::{ItemKey, Raw};
 use tune_core::ledger::Ledger;
 use tune_core::reading::{Facts, ItemReading, Unreadable};
+use tune_core::secret::KnownSecrets;
 use tune_core::text::visible;
 
 use crate::around::Around;
 use crate::cilium::{self, Heard, Maps};
-use crate::cluster::{Cluster, side_by_side};
+use crate::cluster::Cluster;
 use crate::codes::REFUSED;
 use crate::collection::Collection;
 use crate::custom;
@@ -100,6 +102,10 @@ impl Live {
             around.nodes = self.cluster.around(&Collection::core("nodes"), None).await;
         }
         let mut progress = self.run(&mut objects, &mut around, true).await?;
+        // A program that ends says why, and may quote what it was given.
+        if let (Some(object), Some(why)) = (objects.get(id), progress.get_mut(id).and_then(|it| it.failed.as_mut())) {
+            *why = KnownSecrets::in_json(&object.stored).removed_from(why);
+        }
         let gone = || Failure::Status { code: 404, message: String::new() };
         objects.remove(id).zip(progress.remove(id)).ok_or_else(gone)
     }
@@ -203,36 +209,10 @@ impl Objects for Live {
         Id::of(key).filter(|_| self.kind(kind).is_some()).ok_or_else(|| unknown(key))
     }
 
-    /// Only those that carry something: all others are as they were. Of custom resources that would be a list of every kind
-    /// that there is, so they are found only where a configuration or a state names them.
+    /// Only those that carry something: all others are as they were.
     async fn list(&self) -> Result<BTreeMap<Id, Option<Ledgers>>, Failure> {
-        let none = String::new;
-        let workload = |sort| Id::Workload(workload::Id { namespace: none(), sort, name: none() });
-        let volume = |is_class| Id::Volume(smb::Id { is_class, name: none() });
-        let cilium = [None, Some("")].map(|node| Id::Cilium(cilium::Id::new("", node)));
-        let sorts = Sort::ALL.map(workload).into_iter().chain([false, true].map(volume)).chain(cilium);
-        let lists = sorts.map(|sort| async move {
-            let is_one = matches!(&sort, Id::Cilium(id) if id.node().is_none());
-            let fields = is_one.then(|| format!("metadata.name={}", cilium::CONFIG));
-            let parameters = ListParams { field_selector: fields, ..ListParams::default() };
-            let found = self.cluster.annotated(&self.collection(&sort).await?, parameters, LEDGER).await?;
-            let carried = |(namespace, name, text): (String, String, String)| {
-                let id = sort.named(namespace, name);
-                let ledgers = Ledgers::read(&FIELD, &id, None, Some(&text));
-                (id, Some(ledgers))
-            };
-            Ok(found.into_iter().map(carried).collect::<Vec<_>>())
-        });
-        let mut all = BTreeMap::new();
-        for found in side_by_side(lists).await {
-            match found {
-                Ok(found) => all.extend(found),
-                // Who may not list a whole cluster sees the objects that are asked about. Not every cluster has Cilium.
-                Err(failure) if [Meaning::Forbidden, Meaning::Gone].contains(&Failure::meaning(&failure)) => {}
-                Err(failure) => return Err(failure),
-            }
-        }
-        Ok(all)
+        let (known, custom) = Box::pin(join(self.carriers(), self.custom_carriers())).await;
+        Ok(known?.into_iter().chain(custom?).collect())
     }
 
     async fn look(&self, id: &Id) -> Result<Object, Failure> {
@@ -275,6 +255,7 @@ impl Objects for Live {
             }
             change.release = change.release.take().or_else(|| suspension::forgotten(object));
         }
+        smb::redact_list(&mut wanted);
         annotate(&mut wanted, LEDGER, whole);
         change.object = Some(wanted).filter(|wanted| *wanted != object.stored);
         Ok(())
@@ -307,6 +288,10 @@ impl Objects for Live {
             }
         }
         if is_suspended { Ok(()) } else { release().await }
+    }
+
+    async fn own_key(&self, id: &Id, item: &ItemKey, request: KeyRequest) -> Result<Option<String>, Failure> {
+        self.cluster.key(id, item, request).await
     }
 
     async fn target_status(&self, activation: &Activation) -> Result<TargetStatus, ConnectionError> {

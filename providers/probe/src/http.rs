@@ -43,6 +43,7 @@ struct Attributes {
     /// `GET` or `HEAD`, `GET` by default.
     method: Option<String>,
     /// Headers to send.
+    #[schemars(extend("x-tune-secret" = true))]
     headers: Option<BTreeMap<String, String>>,
     /// The statuses that make `ok` true, 200 to 299 by default.
     status: Option<Vec<u16>>,

@@ -10,6 +10,7 @@ use tune_core::path::AttributePath;
 use tune_core::problem::Problem;
 use tune_core::reading::Reading;
 use tune_core::resource::Consent;
+use tune_core::secret;
 use tune_core::text::visible;
 
 use crate::codes::{DISPLAY, HIBERNATED, NOT_ALLOWED, OLD_LIMIT, ROOT_ONLY};
@@ -241,7 +242,11 @@ fn differences(grammar: crate::property::Grammar, entry: &Entry) -> Vec<(String,
 }
 
 fn phrase(name: &str, before: Option<&str>, after: Option<&str>) -> String {
-    let shown = |text: Option<&str>| text.map_or_else(|| "absent".to_owned(), |text| visible(text, 80));
+    let shown = |text: Option<&str>| match text {
+        None => "absent".to_owned(),
+        Some(text) if secret::in_value(name, text).is_empty() => visible(text, 80),
+        Some(_) => secret::SENSITIVE.to_owned(),
+    };
     format!("`{name}` {} -> {}", shown(before), shown(after))
 }
 
@@ -289,4 +294,15 @@ fn not_allowed(
             .that_stops_applying()
     };
     missing.iter().map(problem).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_somebody_left_pending_tells_no_secret() {
+        assert_eq!(phrase("cipassword", None, Some("hunter2")), "`cipassword` absent -> (sensitive)");
+        assert_eq!(phrase("args", Some("-S"), Some("-spice port=1,password=hunter2")), "`args` -S -> (sensitive)");
+    }
 }

@@ -105,7 +105,7 @@ fn canonical(key: &ItemKey, raw: &Raw) -> Raw {
     match raw {
         Raw::Absent => row.default.map_or(Raw::Absent, |default| Raw::Text(default.to_owned())),
         Raw::Text(text) => Raw::Text(value::canonical(row.of, text)),
-        Raw::File(_) => raw.clone(),
+        Raw::File(_) | Raw::Secret(_) => raw.clone(),
     }
 }
 
@@ -123,7 +123,7 @@ fn show(key: &ItemKey, raw: &Raw) -> String {
         (Raw::Absent, Some(row)) if row.default.is_some() => {
             format!("{} (default)", word(row, row.default.unwrap_or_default()))
         }
-        (Raw::Absent | Raw::File(_), _) => "absent".to_owned(),
+        (Raw::Absent | Raw::File(_) | Raw::Secret(_), _) => "absent".to_owned(),
         (Raw::Text(text), Some(row)) if matches!(row.of, table::Type::Tags) => tags::in_order(text),
         (Raw::Text(text), Some(row)) => word(row, &value::canonical(row.of, text)),
         (Raw::Text(text), None) => text.clone(),

@@ -41,6 +41,7 @@ fn resource(attributes: &[(&str, Value)]) -> Resource {
         attributes: map,
         depends_on: BTreeSet::new(),
         lifecycle: Lifecycle::default(),
+        sensitive: [].into(),
     }
 }
 

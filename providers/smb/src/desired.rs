@@ -1,9 +1,10 @@
-//! From attributes to the one file, or to every mistake in them.
+//! From attributes to the files, or to every mistake in them.
 
 use schemars::JsonSchema;
 use serde::Deserialize;
 use tune_cifs::Mistake;
 use tune_core::contract::{Desired, DesiredItem};
+use tune_core::item::{FileState, Raw};
 use tune_core::path::AttributePath;
 use tune_core::problem::Problem;
 use tune_core::resource::Resource;
@@ -30,6 +31,31 @@ pub(crate) struct Attributes {
     /// Every option, as `/etc/fstab` has them: `["credentials=/etc/nas.cred", "uid=1000", "cache=strict"]`. What is not in the list
     /// is as the kernel takes it by itself.
     options: Vec<String>,
+    /// Who logs in, in the place of `credentials=FILE` among the options. It is written into a file in `/etc/tune` that only
+    /// root reads, and the share is mounted anew with it.
+    credentials: Option<Credentials>,
+}
+
+/// A login at the server.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct Credentials {
+    /// The user.
+    username: String,
+    /// The password, from a `sensitive` variable.
+    password: String,
+    /// The domain or the workgroup.
+    domain: Option<String>,
+}
+
+impl Credentials {
+    /// Returns the file as mount.cifs reads it; `None` where a value does not fit on a line.
+    fn file(self) -> Option<Raw> {
+        let lines = [("username", Some(self.username)), ("password", Some(self.password)), ("domain", self.domain)];
+        let lines = lines.into_iter().filter_map(|(name, value)| Some(format!("{name}={}", value?)));
+        let text: Option<String> = lines.map(|line| (!line.contains(char::is_control)).then(|| line + "\n")).collect();
+        Some(Raw::File(FileState { mode: 0o600, ..FileState::public(text?) }))
+    }
 }
 
 /// Who logs in, and to what. The kernel takes these too, and they are no secrets.
@@ -44,7 +70,7 @@ pub(crate) fn schema() -> KindSchema {
 /// Returns what a resource wants, or all its mistakes.
 pub(crate) fn desired(resource: &Resource) -> Result<Desired, Vec<Problem>> {
     let wrong = |path: AttributePath, message: String, label: &str| Problem::new(BAD_MOUNT, path, message, label);
-    let Attributes { host, path: place, options } = decode(&resource.attributes)
+    let Attributes { host, path: place, mut options, credentials } = decode(&resource.attributes)
         .map_err(|error| vec![wrong(AttributePath::default(), error.to_string(), "cannot be used")])?;
     let mut problems = Vec::new();
     let place = place.trim_end_matches('/');
@@ -58,6 +84,25 @@ pub(crate) fn desired(resource: &Resource) -> Result<Desired, Vec<Problem>> {
     }
     let name = |option: &String| option.split('=').next().unwrap_or_default().to_owned();
     let logs_in = |option: &String| OF_LOGIN[..].contains(&name(option).as_str()) || option.starts_with("sec=krb5");
+    let mut items = Vec::new();
+    if let Some(credentials) = credentials {
+        let (key, path) = (mounts::credentials(place), AttributePath::attribute("credentials"));
+        if let Some(other) = options.iter().find(|option| logs_in(option) && *option != "multiuser") {
+            let message = format!("`credentials` and the option `{}` exclude each other", name(other));
+            problems.push(wrong(path.clone(), message, "both say who logs in"));
+        }
+        options.push(format!("credentials={key}"));
+        match credentials.file() {
+            Some(want) => items.push(DesiredItem { key, path, want }),
+            None => {
+                problems.push(wrong(
+                    path,
+                    "a login has a control character in it".to_owned(),
+                    "each value is one line",
+                ));
+            }
+        }
+    }
     if problems.is_empty() && !options.iter().any(logs_in) {
         let message = "nobody logs in with these options".to_owned();
         let problem = Problem::new(NO_LOGIN, AttributePath::attribute("options"), message, "there is no `credentials`");
@@ -68,8 +113,8 @@ pub(crate) fn desired(resource: &Resource) -> Result<Desired, Vec<Problem>> {
         return Err(problems);
     }
     let want = drop_in::file(mounts::lines(&options).into_iter());
-    let item = DesiredItem { key: mounts::drop_in(place), path: AttributePath::attribute("options"), want };
-    Ok(Desired::new(host, vec![item]))
+    items.push(DesiredItem { key: mounts::drop_in(place), path: AttributePath::attribute("options"), want });
+    Ok(Desired::new(host, items))
 }
 
 /// Returns what is wrong with one option, as a message and what stands under it.

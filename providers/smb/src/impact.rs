@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use tune_core::activation::{Activation, Verb};
-use tune_core::contract::{Effect, Impact, ItemImpact, Question};
+use tune_core::contract::{DesiredItem, Effect, Impact, ItemImpact, Question};
 use tune_core::problem::{Advice, Problem};
 use tune_core::resource::Consent;
 use tune_remote::Evidence;
@@ -11,10 +11,33 @@ use tune_remote::Evidence;
 use crate::codes::{LEFT_OUT, LOOSE, NOT_MOUNTED, UNMOUNTS};
 use crate::mounts;
 
-/// Judges the file of one resource.
+/// What the kernel takes where nothing is said, of the options that it cannot change while a share is mounted.
+const DEFAULTS: [&str; 7] =
+    ["vers=3.1.1", "vers=3", "vers=default", "soft", "echo_interval=60", "sec=ntlmssp", "serverino"];
+
+/// Judges the files of one resource.
 pub(crate) fn impact(question: &Question<'_>) -> Impact {
+    let (logins, drop_ins): (Vec<_>, Vec<_>) =
+        question.desired.items.iter().partition(|item| mounts::is_credentials(&item.key));
+    let mut impact = drop_ins.first().map(|item| of_options(question, item)).unwrap_or_default();
+    impact.items.extend(logins.into_iter().filter_map(|item| Some((item.key.clone(), of_login(question, item)?))));
+    impact
+}
+
+/// A session keeps its login, and only a new mount proves another one.
+fn of_login(question: &Question<'_>, item: &DesiredItem) -> Option<ItemImpact> {
+    let place = mounts::place_of(&item.key)?;
+    let found = question.reading.items.get(&item.key)?.as_ref().ok()?;
+    (found.raw != item.want).then(|| ItemImpact {
+        effect: Effect::Activation,
+        activations: [Activation::of(Verb::Restart, format!("{}.mount", mounts::unit(&place)))].into(),
+        needs: [(Consent::Outage, format!("`{place}` is unmounted for a moment, to log in anew"))].into(),
+        ..ItemImpact::default()
+    })
+}
+
+fn of_options(question: &Question<'_>, item: &DesiredItem) -> Impact {
     let mut impact = Impact::default();
-    let Some(item) = question.desired.items.first() else { return impact };
     let (Some(place), Some(Ok(found))) = (mounts::place_of(&item.key), question.reading.items.get(&item.key)) else {
         return impact;
     };
@@ -33,11 +56,12 @@ pub(crate) fn impact(question: &Question<'_>) -> Impact {
         return impact;
     };
     let is_so = found.raw == item.want;
-    let options = wanted.clone().unwrap_or_default();
+    // Where the drop-in goes, the options of `/etc/fstab` count again.
+    let options = wanted.clone().unwrap_or_else(|| mounts::own_options(&evidence, &place));
     let differing = tune_cifs::differing(&options, &mounted);
-    // Where the drop-in goes, the options of `/etc/fstab` count again, whatever they are.
     if !is_so || (wanted.is_some() && !differing.is_empty()) {
-        let before = mounts::options(&found.raw).unwrap_or_default();
+        let mut before = mounts::options(&found.raw).unwrap_or_default();
+        before.retain(|option| !DEFAULTS.contains(&option.as_str()) || options.contains(option));
         let fixed = tune_cifs::fixed(&options, &before, &mounted);
         let verb = if fixed.is_some() { Verb::Restart } else { Verb::Reload };
         judged.activations = BTreeSet::from([Activation::of(verb, unit)]);

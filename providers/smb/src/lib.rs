@@ -69,7 +69,17 @@ impl Kind for SmbMount {
     }
 
     fn label(&self, key: &ItemKey) -> String {
-        mounts::place_of(key).unwrap_or_else(|| key.0.clone())
+        mounts::place_of(key).filter(|_| !mounts::is_credentials(key)).unwrap_or_else(|| key.0.clone())
+    }
+
+    fn secrets(&self, key: &ItemKey, raw: &Raw) -> Vec<String> {
+        match raw {
+            Raw::File(file) if mounts::is_credentials(key) => {
+                let text = String::from_utf8_lossy(&file.content);
+                text.lines().filter_map(|line| line.strip_prefix("password=")).map(str::to_owned).collect()
+            }
+            _ => tune_core::secret::in_form(raw),
+        }
     }
 }
 
@@ -78,9 +88,12 @@ impl HostKind for SmbMount {
         mounts::place_of(key).map(|_| Target::File { path: key.0.clone() })
     }
 
-    /// The table of mounts holds no password, which `/etc/fstab` may do.
     fn evidence(&self) -> &'static [&'static str] {
-        &[mounts::TABLE]
+        &[mounts::TABLE, mounts::FSTAB]
+    }
+
+    fn beside(&self, key: &ItemKey) -> Vec<String> {
+        mounts::place_of(key).iter().flat_map(|place| mounts::unit_files(place)).collect()
     }
 
     fn layers(&self, key: &ItemKey, found: &Found, evidence: &Evidence) -> Result<ItemReading, Unreadable> {

@@ -5,9 +5,13 @@ use tune_remote::Evidence;
 
 /// What is mounted, as the kernel says it.
 pub(crate) const TABLE: &str = "/proc/mounts";
+/// What is mounted at boot.
+pub(crate) const FSTAB: &str = "/etc/fstab";
 const UNITS: &str = "/etc/systemd/system/";
 /// The last of all drop-ins counts.
 const FILE: &str = ".mount.d/zz-tune.conf";
+/// What stands around the name of a unit in the path of its credentials.
+const CREDENTIALS: (&str, &str) = ("/etc/tune/", ".credentials");
 /// The line with the options in it.
 const OPTIONS: &str = "Options=";
 
@@ -27,9 +31,35 @@ pub(crate) fn drop_in(place: &str) -> ItemKey {
     ItemKey(format!("{UNITS}{}{FILE}", unit(place)))
 }
 
-/// Returns the place that a drop-in is for.
+/// Returns the file with the login for a place. Its path stands among the options, where a backslash would mean something.
+pub(crate) fn credentials(place: &str) -> ItemKey {
+    ItemKey(format!("{}{}{}", CREDENTIALS.0, unit(place).replace('\\', "+"), CREDENTIALS.1))
+}
+
+/// Returns whether an item is such a file.
+pub(crate) fn is_credentials(key: &ItemKey) -> bool {
+    key.0.starts_with(CREDENTIALS.0)
+}
+
+/// Returns the files in which the unit of a place may stand, first the one that counts. systemd makes the last of `/etc/fstab`.
+pub(crate) fn unit_files(place: &str) -> [String; 2] {
+    [UNITS, "/run/systemd/generator/"].map(|folder| format!("{folder}{}.mount", unit(place)))
+}
+
+/// Returns the options that count where there is no drop-in.
+pub(crate) fn own_options(evidence: &Evidence, place: &str) -> Vec<String> {
+    let unit = unit_files(place).into_iter().find_map(|path| evidence.files.get(&path));
+    let of_table = || options_in(evidence.files.get(FSTAB)?, place);
+    unit.and_then(|text| listed(text))
+        .or_else(|| Some(of_table()?.split(',').map(str::to_owned).collect()))
+        .unwrap_or_default()
+}
+
+/// Returns the place that a file of ours is for.
 pub(crate) fn place_of(key: &ItemKey) -> Option<String> {
-    let unit = key.0.strip_prefix(UNITS)?.strip_suffix(FILE)?;
+    let (folder, ending) = if is_credentials(key) { CREDENTIALS } else { (UNITS, FILE) };
+    let unit = key.0.strip_prefix(folder)?.strip_suffix(ending)?;
+    let unit = &*if is_credentials(key) { unit.replace('+', "\\") } else { unit.to_owned() };
     let mut place = String::new();
     let mut rest = unit;
     while let Some(c) = rest.chars().next() {
@@ -57,7 +87,10 @@ pub(crate) fn is_place(place: &str) -> bool {
 /// Returns the options that a file of ours sets.
 pub(crate) fn options(raw: &Raw) -> Option<Vec<String>> {
     let Raw::File(state) = raw else { return None };
-    let text = String::from_utf8_lossy(&state.content);
+    listed(&String::from_utf8_lossy(&state.content))
+}
+
+fn listed(text: &str) -> Option<Vec<String>> {
     let options = text.lines().find_map(|line| line.strip_prefix(OPTIONS))?;
     Some(options.split(',').map(|option| option.replace("%%", "%")).collect())
 }
@@ -70,8 +103,13 @@ pub(crate) fn lines(options: &[String]) -> [String; 2] {
 
 /// Returns with which options a share of SMB is mounted at a place; of several the last one is seen.
 pub(crate) fn mounted(evidence: &Evidence, place: &str) -> Option<String> {
+    options_in(evidence.files.get(TABLE)?, place)
+}
+
+fn options_in(table: &str, place: &str) -> Option<String> {
     let escaped = place.replace(' ', "\\040");
-    let mut mounts = evidence.files.get(TABLE)?.lines().map(|line| line.split(' ').collect::<Vec<_>>());
+    let mut mounts =
+        table.lines().filter(|line| !line.starts_with('#')).map(|line| line.split_whitespace().collect::<Vec<_>>());
     let found = mounts.rfind(|words| words.get(1) == Some(&escaped.as_str()))?;
     (found.get(2) == Some(&"cifs")).then(|| found.get(3).map(|options| (*options).to_owned()))?
 }

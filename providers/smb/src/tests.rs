@@ -25,7 +25,14 @@ fn resource(path: &str, options: &[&str]) -> Resource {
         ("options".to_owned(), Value::List(options.iter().map(|option| Value::from(*option)).collect())),
     ]);
     let (depends_on, lifecycle) = (BTreeSet::new(), Lifecycle::default());
-    Resource { address: Address::new(KIND, "a"), provider: None, attributes, depends_on, lifecycle }
+    Resource {
+        address: Address::new(KIND, "a"),
+        provider: None,
+        attributes,
+        depends_on,
+        lifecycle,
+        sensitive: BTreeSet::new(),
+    }
 }
 
 #[test]
@@ -83,15 +90,18 @@ fn every_mistake_is_named_and_no_password_is() {
 
 /// Returns what is said of a change: problems with `!`, dangers with `?`, activations with `@`, advice with `-`.
 fn said(options: &[&str], table: &str) -> Vec<String> {
-    let desired = kind().desired(&resource("/mnt/media", options)).unwrap();
-    let evidence = Evidence { files: [(mounts::TABLE.to_owned(), table.to_owned())].into(), ..Evidence::default() };
-    let found = Found { raw: Raw::Absent, writable: true, mode: None };
-    let key = desired.items[0].key.clone();
-    let items = [(key.clone(), kind().layers(&key, &found, &evidence))].into();
+    judged(&kind().desired(&resource("/mnt/media", options)).unwrap(), &Raw::Absent, &[(mounts::TABLE, table)])
+}
+
+fn judged(desired: &Desired, there: &Raw, files: &[(&str, &str)]) -> Vec<String> {
+    let files = files.iter().map(|(path, text)| ((*path).to_owned(), (*text).to_owned())).collect();
+    let evidence = Evidence { files, ..Evidence::default() };
+    let found = Found { raw: there.clone(), writable: true, mode: None };
+    let items = desired.items.iter().map(|it| (it.key.clone(), kind().layers(&it.key, &found, &evidence))).collect();
     let reading = Reading { items, evidence: evidence.to_texts().into() };
     let (facts, recorded) = (Facts::default(), BTreeSet::new());
     let Impact { items, advice, problems, .. } =
-        kind().impact(&Question { desired: &desired, reading: &reading, facts: &facts, recorded: &recorded });
+        kind().impact(&Question { desired, reading: &reading, facts: &facts, recorded: &recorded });
     let problems = problems.iter().map(|problem| format!("! {}", problem.message));
     let of = items.values().flat_map(|item| {
         let dangers = item.needs.values().map(|danger| format!("? {danger}"));
@@ -118,4 +128,34 @@ fn a_file_says_what_it_sets() {
     assert_eq!(kind().show(&item.key, &item.want), "credentials=/etc/100%.cred,nobrl");
     let Raw::File(FileState { content, .. }) = &item.want else { panic!() };
     assert!(String::from_utf8_lossy(content).ends_with("[Mount]\nOptions=credentials=/etc/100%%.cred,nobrl\n"));
+}
+
+#[test]
+fn what_a_reload_has_set_a_reload_takes_back() {
+    let mut back = kind().desired(&resource("/mnt/media", &["guest", "vers=3.0", "actimeo=30"])).unwrap();
+    let ours = std::mem::replace(&mut back.items[0].want, Raw::Absent);
+    let table = format!("//nas/media /mnt/media cifs {} 0 0\n", MOUNTED.replace("3.1.1", "3.0"));
+    let said = |fstab: &str| judged(&back, &ours, &[(mounts::TABLE, &table), (mounts::FSTAB, fstab)]);
+    assert_eq!(said("//nas/media\t/mnt/media  cifs guest,vers=3.0,_netdev 0 0"), ["@ reload of mnt-media.mount"]);
+    assert!(said("//nas/media /mnt/media cifs guest,vers=2.1 0 0")[0].starts_with("? `/mnt/media` is unmounted"));
+}
+
+fn with_login(password: &str) -> Result<Desired, Vec<Problem>> {
+    let mut resource = resource("/mnt/media", &["nobrl", "uid=1000"]);
+    let login = [("username", "a"), ("password", password)].map(|(name, text)| (name.to_owned(), Value::from(text)));
+    resource.attributes.insert("credentials".to_owned(), Value::Map(login.into()));
+    kind().desired(&resource)
+}
+
+#[test]
+fn a_login_is_a_secret_file_and_takes_a_new_mount() {
+    let desired = with_login("a,b c").unwrap();
+    let [login, options] = &desired.items[..] else { panic!("{desired:?}") };
+    assert_eq!(login.want, Raw::File(FileState { mode: 0o600, ..FileState::public("username=a\npassword=a,b c\n") }));
+    assert_eq!([login, options].map(|it| kind().secrets(&it.key, &it.want).is_empty()), [false, true]);
+    assert_eq!(kind().show(&options.key, &options.want), format!("nobrl,uid=1000,credentials={}", login.key));
+    let table = format!("//nas/media /mnt/media cifs {MOUNTED} 0 0\n");
+    let said = judged(&desired, &Raw::Absent, &[(mounts::TABLE, &table)]);
+    assert!(said.contains(&"@ restart of mnt-media.mount".to_owned()), "{said:?}");
+    assert!(with_login("a\nusername=root").unwrap_err()[0].message.contains("control character"));
 }

@@ -81,7 +81,7 @@ fn wanted<'a>(item: &'a DesiredItem, question: &Question<'a>) -> Option<Wanted<'
     let live = match &found.raw {
         Raw::Text(_) if is_pair => Half::of(&found.raw).map_or("", |half| half.value),
         Raw::Text(text) => copied::value(name, text),
-        Raw::Absent | Raw::File(_) => "",
+        Raw::Absent | Raw::File(_) | Raw::Secret(_) => "",
     };
     // What is put back may say what others had of their own.
     Some(Wanted { item, name, value: copied::value(name, value), live, found })

@@ -194,6 +194,7 @@ fn show(key: &ItemKey, raw: &Raw) -> String {
     let form = canonical(key, raw);
     match &form {
         Raw::Absent => "absent".to_owned(),
+        Raw::Secret(_) => tune_core::secret::SENSITIVE.to_owned(),
         Raw::File(file) => format!("{} bytes, mode {:04o}", file.content.len(), file.mode),
         Raw::Text(text) => match (pairs::pair_of(key), Half::of(&form)) {
             (Some(pair), Some(Half { name, value })) if name == pair.second => format!("0 ({name} = {value})"),

@@ -154,7 +154,7 @@ pub(crate) fn setting<'a>(evidence: &Evidence, item: &'a ItemKey, live: &Raw) ->
     let text = match live {
         Raw::Text(_) if pairs::pair_of(item).is_some() => Half::of(live).map_or("", |half| half.value),
         Raw::Text(text) => copied::value(&item.0, text),
-        Raw::Absent | Raw::File(_) => "",
+        Raw::Absent | Raw::File(_) | Raw::Secret(_) => "",
     };
     let is_number = !names.iter().any(|name| known::is_text(name) || value::is_special(name));
     let count = value::numbers(text).filter(|_| is_number).map_or(0, |numbers| numbers.len());

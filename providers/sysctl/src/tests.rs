@@ -42,6 +42,7 @@ fn resource(settings: &[(&str, &str)]) -> Resource {
         ]),
         depends_on: BTreeSet::new(),
         lifecycle: Lifecycle::default(),
+        sensitive: [].into(),
     }
 }
 

@@ -88,6 +88,9 @@ tune_core::codes! {
         "A node accepts the argument without a word. Then etcd does not start after the next reboot, or the kubelet \
          takes no further change.";
     SECRET = "tune::talos::secret", "the setting may hold a secret",
-        "What was there first is kept in an annotation of the node, which every user of Kubernetes can read. So \
-         `tune` does not manage keys, tokens, passwords and files on Talos nodes.";
+        "Take a key, a token, a password or a file from a variable with `sensitive = true`, or write `sensitive(…)` around \
+         it; for a patch in a file, around its path. Then it is set like any other value, and never shown.\n\n\
+         A secret that is replaced or removed, also with a part that it lies below, is kept sealed in an annotation of \
+         the node: with your key, or else with the node's `machine.token`. It cannot be restored without that, so it \
+         needs `lifecycle { accept = [\"secret\"] }`.";
 }

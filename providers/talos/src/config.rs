@@ -1,6 +1,6 @@
 //! A machine configuration: its documents, what a leaf is in them, and what they would be if it were something else.
 
-use crate::leaf::{DocumentId, Leaf, Step, identity, is_item, keys};
+use crate::leaf::{DocumentId, Leaf, Step, identity, is_item, keys, member};
 use crate::schema;
 use crate::yaml::{self, Mistake, Node, Scalar, Shape};
 
@@ -116,7 +116,8 @@ impl Config {
                 Step::Item { by, value } => node.as_list()?.iter().find(|item| is_item(item, by, value))?,
                 Step::Member(value) => {
                     let typing = schema::rule(&leaf.document.kind, &keys(&leaf.path[..index])).typing();
-                    node.as_list()?.iter().find(|item| identity(item, typing) == *value)?
+                    let items = node.as_list()?;
+                    &items[member(items, value, typing)?]
                 }
             };
         }
@@ -129,11 +130,12 @@ impl Config {
         let Some(to) = to else {
             let Some(place) = place else { return };
             let document = &mut self.documents[place];
-            // What has a name stays until that is taken away, because it was there before.
+            // What has a name stays until that is taken away, because it was there before. Then all of it goes: Talos refuses a
+            // document without its required fields.
             let is_name = |step: &Step| *step == Step::Key("name".to_owned());
             let may_go = match &leaf.path[..] {
                 [] => true,
-                [step] if is_name(step) && document.id.name.is_some() => document.is_empty(),
+                [step] if is_name(step) && document.id.name.is_some() => true,
                 path => {
                     take(&mut document.body, path, &leaf.document.kind, 0);
                     document.id.name.is_none() && document.is_empty()
@@ -183,8 +185,9 @@ fn set(node: &mut Node, path: &[Step], kind: &str, index: usize, to: &Node) {
         }
         (Step::Member(value), Shape::List(items)) => {
             let typing = typing_at(kind, path, index);
-            if !items.iter().any(|item| identity(item, typing) == *value) {
-                items.push(to.clone());
+            match member(items, value, typing) {
+                Some(place) => items[place] = to.clone(),
+                None => items.push(to.clone()),
             }
         }
         _ => {}
@@ -219,6 +222,9 @@ fn take(node: &mut Node, path: &[Step], kind: &str, index: usize) {
         }
         (Step::Member(value), Shape::List(items)) => {
             let typing = typing_at(kind, path, index);
+            if let Some(place) = member(items, value, typing) {
+                items.remove(place);
+            }
             items.retain(|item| identity(item, typing) != *value);
         }
         _ => {}

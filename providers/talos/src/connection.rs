@@ -10,9 +10,10 @@ use tune_api::{Api, Failure as _};
 use tune_core::activation::Activation;
 use tune_core::connection::ConnectionKind;
 use tune_core::contract::{
-    ActivationRequest, Batch, Connection, ConnectionError, Connector, Kind, Outcome, Pending, ReadRequest, Sent,
-    TargetStatus,
+    ActivationRequest, Batch, Connection, ConnectionError, Connector, KeyRequest, Kind, Outcome, Pending, ReadRequest,
+    Sent, TargetStatus,
 };
+use tune_core::item::ItemKey;
 use tune_core::path::AttributePath;
 use tune_core::problem::{Explanation, Problem};
 use tune_core::reading::HostReading;
@@ -132,6 +133,15 @@ impl Connection for Reached {
 
     fn activate<'a>(&'a self, order: &'a ActivationRequest) -> Pending<'a, Result<(), ConnectionError>> {
         self.api.activate(order)
+    }
+
+    fn own_key<'a>(
+        &'a self,
+        kind: &'a str,
+        key: &'a ItemKey,
+        request: KeyRequest,
+    ) -> Pending<'a, Result<Option<String>, ConnectionError>> {
+        self.api.own_key(kind, key, request)
     }
 
     /// `talosctl` is run here, for this node.

@@ -163,51 +163,6 @@ pub(crate) fn own_argument(leaf: &Leaf) -> Option<&'static str> {
     }
 }
 
-/// What holds keys, tokens or passwords.
-const SECRET: &[&str] = &[
-    "machine.token",
-    "machine.ca",
-    "machine.files",
-    "machine.registries.config",
-    "machine.systemDiskEncryption",
-    "cluster.id",
-    "cluster.secret",
-    "cluster.token",
-    "cluster.aescbcEncryptionSecret",
-    "cluster.secretboxEncryptionSecret",
-    "cluster.serviceAccount",
-    "cluster.ca",
-    "cluster.aggregatorCA",
-    "cluster.etcd.ca",
-    "cluster.inlineManifests",
-];
-const SECRET_KINDS: &[&str] = &[
-    "DiscoveryIdentityConfig",
-    "EtcFileConfig",
-    "ExtensionServiceConfig",
-    "HCloudVIPConfig",
-    "KubeAPIServerCAConfig",
-    "KubeAggregatorCAConfig",
-    "KubeEtcdEncryptionConfig",
-    "KubeServiceAccountConfig",
-    "RegistryAuthConfig",
-    "RegistryTLSConfig",
-    "SideroLinkConfig",
-    "WireguardConfig",
-];
-/// Names of fields that hold one wherever they are.
-const SECRET_WORDS: &[&str] = &["password", "passphrase", "privatekey", "secret", "token", "apitoken", "encryption"];
-
-/// Returns whether a setting may hold a secret. What was there first is kept where every user of Kubernetes can read it.
-pub(crate) fn is_secret(leaf: &Leaf) -> bool {
-    let keys = leaf.keys();
-    let path = keys.join(".");
-    let is_within = |root: &&str| path.strip_prefix(*root).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'));
-    leaf.document.kind == MAIN && SECRET.iter().any(is_within)
-        || SECRET_KINDS.iter().any(|kind| kind.eq_ignore_ascii_case(&leaf.document.kind))
-        || keys.iter().any(|key| SECRET_WORDS.contains(&key.to_ascii_lowercase().as_str()))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -228,27 +183,6 @@ mod tests {
             ("WatchdogTimerConfig.timeout", Effect::Live, Effect::Live),
         ] {
             assert_eq!((effect(&leaf(text), (1, 13)), effect(&leaf(text), (1, 14))), (old, new), "{text}");
-        }
-    }
-
-    #[test]
-    fn secrets_are_known_by_their_place_and_by_their_name() {
-        for text in [
-            "machine.token",
-            "machine.ca.key",
-            "machine.network.interfaces[interface=\"wg0\"].wireguard.privateKey",
-            "RegistryAuthConfig(\"docker.io\").username",
-            "UserVolumeConfig(\"local\").encryption.keys[=\"a\"]",
-        ] {
-            assert!(is_secret(&leaf(text)), "{text}");
-        }
-        for text in [
-            "machine.sysctls[\"vm.swappiness\"]",
-            "machine.certSANs[=\"a\"]",
-            "machine.tokens",
-            "UserVolumeConfig(\"a\").name",
-        ] {
-            assert!(!is_secret(&leaf(text)), "{text}");
         }
     }
 }

@@ -3,6 +3,7 @@
 
 use tune_api::Meaning;
 use tune_core::problem::Code;
+use tune_core::secret::redacted;
 use tune_core::text::visible;
 
 use crate::codes::{AWAY, CERTIFICATE, NO_CONFIG, NO_PROGRAM, NOT_ALLOWED, NOT_IN_EFFECT, PENDING, REFUSED, TOO_OLD};
@@ -91,7 +92,7 @@ impl tune_api::Failure for Failure {
             }
             Self::Late => "`talosctl` gave no answer in time".to_owned(),
             Self::Killed(signal) => format!("`talosctl` was ended by signal {signal}"),
-            Self::Said(text) => visible(text, 400),
+            Self::Said(text) => visible(&redacted(text), 400),
             Self::Pending(what) => format!("a {what} change of somebody else is pending there"),
             Self::Overwritten => "somebody else wrote the configuration at the same time".to_owned(),
             Self::NotInEffect(why) => why.clone(),

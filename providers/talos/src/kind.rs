@@ -7,10 +7,10 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use tune_core::activation::{Activation, Verb};
 use tune_core::address::Address;
-use tune_core::contract::{self, Desired, DesiredItem, Impact, ItemImpact, Kind, Question};
+use tune_core::contract::{self, Desired, DesiredItem, Impact, ItemImpact, Keeping, Kind, Question};
 use tune_core::item::{ItemKey, Raw};
 use tune_core::path::AttributePath;
-use tune_core::problem::{Advice, Explanation, Problem};
+use tune_core::problem::{Advice, Code, Explanation, Problem};
 use tune_core::resource::Resource;
 use tune_core::schema::{HostReference, KindSchema};
 use tune_core::text::visible;
@@ -23,14 +23,14 @@ use crate::codes::{
     OF_SETTINGS, OWN_ARGUMENT, PENDING as PENDING_CODE, SECRET,
 };
 use crate::config::Config;
-use crate::effect::{Effect, effect, is_secret, meant, own_argument};
+use crate::effect::{Effect, effect, meant, own_argument};
 use crate::form;
 use crate::leaf::{DocumentId, Leaf, Step};
 use crate::leaves::{self, Wanted, Wrong};
 use crate::node::{key_of, leaf_of, parameter};
 use crate::parameter::{Parameter, Tree, is_value};
 use crate::place::{home, taken};
-use crate::yaml;
+use crate::{secret, yaml};
 
 /// The kind's name.
 pub(crate) const KIND: &str = "talos_patch";
@@ -140,12 +140,6 @@ fn item(wanted: Wanted, is_file: bool) -> Result<DesiredItem, Problem> {
         let message = "the type of a node cannot be changed: it is installed anew for that";
         return Err(bad(path, message, Some("remove it")));
     }
-    if is_secret(&leaf) {
-        let message = format!("`{leaf}` may hold a secret");
-        let problem =
-            Problem::new(SECRET, path, message, "what was there first would be kept where others can read it");
-        return Err(problem.with_help("apply it with `talosctl patch`"));
-    }
     if let Some(program) = own_argument(&leaf).filter(|_| wanted.want.is_some()) {
         let message = format!("Talos gives {program} this argument itself: `{leaf}`");
         return Err(
@@ -226,6 +220,24 @@ impl Kind for TalosPatch {
 
     fn show(&self, _: &ItemKey, raw: &Raw) -> String {
         form::shown(raw)
+    }
+
+    fn secrets(&self, key: &ItemKey, raw: &Raw) -> Vec<String> {
+        let place = leaf_of(key).zip(form::node(raw));
+        place.map_or_else(|| tune_core::secret::in_form(raw), |(leaf, node)| secret::below(&leaf, &node))
+    }
+
+    fn key_of_secret(&self, key: &ItemKey, raw: &Raw) -> Option<ItemKey> {
+        Some(key_of(&secret::renamed(&leaf_of(key)?, &form::node(raw)?)?))
+    }
+
+    fn secret_code(&self) -> Code {
+        SECRET
+    }
+
+    fn keeping(&self, key: &ItemKey) -> Keeping {
+        let has_token = leaf_of(key).is_some_and(|leaf| matches!(leaf.keys()[..], ["machine"] | ["machine", "token"]));
+        if has_token { Keeping::NeedsKey } else { Keeping::Sealed("the node's `machine.token`") }
     }
 
     fn label(&self, key: &ItemKey) -> String {

@@ -8,6 +8,7 @@ use std::str::FromStr;
 use sha2::{Digest as _, Sha256};
 
 use crate::schema::{self, MAIN, Rule};
+use crate::secret;
 use crate::yaml::{Node, Shape, Typing, flow};
 
 /// What tells the documents of a configuration apart.
@@ -108,8 +109,12 @@ pub fn identity(node: &Node, typing: Typing) -> String {
     if let Some(text) = node.as_text().filter(|text| text.len() <= 100 && !text.starts_with('#')) {
         return text.to_owned();
     }
-    let digest = Sha256::digest(flow(&node));
-    digest.iter().take(6).fold("#".to_owned(), |text, byte| format!("{text}{byte:02x}"))
+    digest(&flow(&node))
+}
+
+/// Returns a short name for a text of any length.
+pub(crate) fn digest(text: &str) -> String {
+    Sha256::digest(text).iter().take(6).fold("#".to_owned(), |text, byte| format!("{text}{byte:02x}"))
 }
 
 impl fmt::Display for DocumentId {
@@ -212,7 +217,14 @@ fn quoted(rest: &mut &str) -> Result<String, NoLeaf> {
 
 /// Returns whether a node is the item that a step names.
 pub(crate) fn is_item(node: &Node, by: &str, value: &str) -> bool {
-    node.get(by).is_some_and(|found| identity(found, Typing::Field) == value)
+    node.get(by).is_some_and(|found| identity(found, Typing::Field) == value || secret::name_of_key(found) == value)
+}
+
+/// Returns where a list has the item that a step names by its value, or by what a secret value is called. Of several the last
+/// counts, because `tune` adds at the end.
+pub(crate) fn member(items: &[Node], value: &str, typing: Typing) -> Option<usize> {
+    let is_called_so = |item: &Node| item.as_text().is_some_and(|text| secret::name_of_text(text) == value);
+    items.iter().position(|item| identity(item, typing) == value).or_else(|| items.iter().rposition(is_called_so))
 }
 
 #[cfg(test)]

@@ -221,7 +221,7 @@ impl Walk {
             return;
         };
         let Some(own) = item.get(by) else { return };
-        path.push(Step::Item { by: by.to_owned(), value: identity(own, crate::yaml::Typing::Field) });
+        path.push(Step::Item { by: by.to_owned(), value: crate::secret::name_of_key(own) });
         if is_deleted {
             self.want(document, path, None, at);
         } else {

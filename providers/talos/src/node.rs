@@ -10,12 +10,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::{join, join_all, join3};
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use tokio::sync::OnceCell;
 use tune_api::ledgers::{Field, Ledgers, NoRoom};
 use tune_api::{Failure as _, Found, ItemName, Looks, Meaning, Objects, Rest};
 use tune_core::activation::{Activation, Verb};
-use tune_core::contract::{ActivationRequest, ConnectionError, Kind, ReadRequest, Sent, TargetStatus};
+use tune_core::contract::{
+    ActivationRequest, ConnectionError, Keeping, KeyRequest, Kind, ReadRequest, Sent, TargetStatus,
+};
 use tune_core::item::{ItemKey, Raw};
 use tune_core::ledger::Ledger;
 use tune_core::reading::{Facts, ItemReading, Layer, Unreadable};
@@ -24,15 +26,16 @@ use tune_source::Url;
 
 use crate::codes::{NOT_A_SETTING, QUORUM, REFUSED, UNREADABLE};
 use crate::config::Config;
-use crate::effect::{Effect, effect};
 use crate::etcd;
 use crate::failure::Failure;
 use crate::form;
 use crate::kind::{CONTROL_PLANE, DOCUMENTS, KIND, PENDING, RELEASE};
 use crate::leaf::{Leaf, Step};
 use crate::leaves::tree;
+use crate::machine::{Change, FIELD, Machine, Note, put, token, value};
 use crate::parameter::{Parameter, is_value};
 use crate::place::place;
+use crate::secret;
 use crate::status::Status;
 use crate::talosctl::{ASK, Talosctl};
 use crate::yaml::{self, Node};
@@ -43,20 +46,6 @@ const KERNEL: Duration = Duration::from_secs(75);
 const RESTORED: u32 = 4;
 /// How long sending a configuration may take.
 const SEND: Duration = Duration::from_mins(1);
-/// The annotations of the node that hold what `tune` needs.
-const LEDGER: &str = "tune/ledger";
-const SINCE_START: &str = "tune/until-reboot";
-
-static FIELD: Field = Field {
-    noun: "machine",
-    name: "the annotations",
-    beginning: "tune: how to put back what was changed in the ",
-    end: "",
-    // Kubernetes takes 256 KiB for all annotations of a node.
-    room: 200_000,
-    uid_item: None,
-};
-
 /// The only object of a node. Its name begins the key of each item.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Whole;
@@ -77,52 +66,19 @@ pub(crate) fn leaf_of(key: &ItemKey) -> Option<Leaf> {
     key.0.strip_prefix("configuration/")?.parse().ok()
 }
 
-/// What runs until the next start, in the place of what is configured since: by setting, nothing for what was absent.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-struct SinceStart {
-    boot: String,
-    runs: BTreeMap<String, Option<String>>,
-}
-
-/// A node's configuration, as it was read.
-#[derive(Debug)]
-pub(crate) struct Machine {
-    /// What runs.
-    active: Config,
-    /// What the next start takes.
-    persistent: Config,
-    boot: String,
-    release: (u32, u32),
-    since_start: SinceStart,
-    ledgers: Ledgers,
-    /// By file; nothing for one that is not there. Only what a plan asks about.
-    kernel: BTreeMap<String, Option<String>>,
-}
-
-/// What one request does to a configuration.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub(crate) struct Change {
-    /// Each setting, and what it becomes.
-    put: Vec<(Leaf, Option<Node>)>,
-    /// What becomes of the annotation with the ledger.
-    ledger: Note,
-}
-
-/// What becomes of an annotation.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
-enum Note {
-    #[default]
-    Stays,
-    Becomes(String),
-    Goes,
-}
-
 /// One node.
-#[derive(Debug)]
 pub(crate) struct TalosNode {
     pub(crate) talosctl: Talosctl,
     pub(crate) kind: Arc<dyn Kind>,
     release: OnceCell<(u32, u32)>,
+    token: OnceCell<Option<String>>,
+}
+
+/// Shows no token.
+impl fmt::Debug for TalosNode {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("TalosNode").field("talosctl", &self.talosctl).finish_non_exhaustive()
+    }
 }
 
 #[derive(Deserialize)]
@@ -138,7 +94,7 @@ struct Metadata {
 
 impl TalosNode {
     pub(crate) fn new(talosctl: Talosctl, kind: Arc<dyn Kind>) -> Self {
-        Self { talosctl, kind, release: OnceCell::new() }
+        Self { talosctl, kind, release: OnceCell::new(), token: OnceCell::new() }
     }
 
     /// Returns the release of the node. A program that is older than the node would damage its configuration.
@@ -189,7 +145,8 @@ impl TalosNode {
         if printed.status == 0 {
             return Ok(());
         }
-        Err(Failure::said(&String::from_utf8_lossy(&printed.complaint)))
+        // Talos quotes what it refuses.
+        Err(Failure::said(&secret::all(config).removed_from(&String::from_utf8_lossy(&printed.complaint))))
     }
 
     /// Returns why this node must stay up: without its member, etcd would have no majority. Whatever gates there are, this is
@@ -294,65 +251,6 @@ fn release(tag: &str) -> Option<(u32, u32)> {
 pub(crate) fn parameter(leaf: &Leaf) -> Option<Parameter> {
     let Some((Step::Key(key), map)) = leaf.path.split_last() else { return None };
     Parameter::new(tree(&leaf.document.kind, &crate::leaf::keys(map))?, key)
-}
-
-fn annotation(name: &str) -> Leaf {
-    let keys = ["machine", "nodeAnnotations", name].map(|key| Step::Key(key.to_owned()));
-    Leaf { document: crate::leaf::DocumentId::main(), path: keys.into() }
-}
-
-fn annotated(config: &Config, name: &str) -> Option<String> {
-    let leaf = annotation(name);
-    config.find(&place(config, &leaf))?.as_text().map(str::to_owned)
-}
-
-/// Returns what a configuration has for a setting, as people write it.
-fn value(config: &Config, leaf: &Leaf) -> Option<String> {
-    config.find(&place(config, leaf)).map(|node| form::shown(&form::raw(Some(node))))
-}
-
-fn put(config: &mut Config, leaf: &Leaf, to: Option<&Node>) {
-    let leaf = place(config, leaf);
-    config.put(&leaf, to);
-}
-
-impl Machine {
-    fn of(active: Config, persistent: Config, boot: String, release: (u32, u32)) -> Self {
-        let ledgers = Ledgers::read(&FIELD, Whole, None, annotated(&persistent, LEDGER).as_deref());
-        let since_start = annotated(&persistent, SINCE_START).and_then(|text| serde_json::from_str(&text).ok());
-        let since_start = since_start.filter(|since: &SinceStart| since.boot == boot);
-        let since_start = since_start.unwrap_or_else(|| SinceStart { boot: boot.clone(), runs: BTreeMap::new() });
-        Self { active, persistent, boot, release, since_start, ledgers, kernel: BTreeMap::new() }
-    }
-
-    /// Returns what is pending there that `tune` did not write.
-    fn foreign(&self) -> Option<&'static str> {
-        let mut explained = self.active.clone();
-        for leaf in self.ledgers.each().flat_map(|ledger| ledger.entries.keys()).filter_map(|(_, key)| leaf_of(key)) {
-            if effect(&leaf, self.release) == Effect::Staged {
-                put(&mut explained, &leaf, self.persistent.find(&place(&self.persistent, &leaf)));
-            }
-        }
-        let canonical = |config: &Config| -> BTreeMap<String, String> {
-            let flow = |body: &Node| yaml::flow(&crate::leaf::canonical(body, yaml::Typing::Free));
-            let document = |document: &crate::config::Document| (document.id.to_string(), flow(&document.body));
-            config.documents.iter().map(document).collect()
-        };
-        (canonical(&explained) != canonical(&self.persistent)).then_some("tried or staged")
-    }
-
-    /// Returns what the running node uses.
-    fn running(&self, leaf: &Leaf) -> Option<String> {
-        if let Some(file) = parameter(leaf).map(|parameter| parameter.file())
-            && let Some(value) = self.kernel.get(&file)
-        {
-            return value.as_deref().map(|value| value.split_whitespace().collect::<Vec<_>>().join(" "));
-        }
-        match self.since_start.runs.get(&leaf.to_string()) {
-            Some(form) => form.as_ref().map(|form| form::shown(&Raw::Text(form.clone()))),
-            None => value(&self.active, leaf),
-        }
-    }
 }
 
 impl Objects for TalosNode {
@@ -475,37 +373,7 @@ impl Objects for TalosNode {
         if let Some(what) = machine.foreign() {
             return Err(Failure::Pending(what));
         }
-        let (mut active, mut next) = (machine.active.clone(), machine.persistent.clone());
-        let mut since_start = machine.since_start.clone();
-        for (leaf, to) in &change.put {
-            let when = effect(leaf, machine.release);
-            put(&mut next, leaf, to.as_ref());
-            if when != Effect::Staged {
-                put(&mut active, leaf, to.as_ref());
-            }
-            if when == Effect::NextStart {
-                let runs = || machine.active.find(&place(&machine.active, leaf)).map(yaml::flow);
-                since_start.runs.entry(leaf.to_string()).or_insert_with(runs);
-            }
-        }
-        let is_back = |leaf: &str, runs: &Option<String>| {
-            let now = leaf.parse().ok().and_then(|leaf: Leaf| next.find(&place(&next, &leaf)).map(yaml::flow));
-            now == *runs
-        };
-        since_start.runs.retain(|leaf, runs| !is_back(leaf, runs));
-        let mut notes = match &change.ledger {
-            Note::Stays => Vec::new(),
-            Note::Becomes(text) => vec![(LEDGER, Some(text.clone()))],
-            Note::Goes => vec![(LEDGER, None)],
-        };
-        let text = serde_json::to_string(&since_start).expect("strings always become JSON");
-        notes.push((SINCE_START, (!since_start.runs.is_empty()).then_some(text)));
-        for (name, text) in notes {
-            let text = text.map(Node::text);
-            for config in [&mut active, &mut next] {
-                put(config, &annotation(name), text.as_ref());
-            }
-        }
+        let (active, next) = machine.after(change);
         if active != machine.active {
             self.send(&active, "no-reboot").await?;
         }
@@ -532,10 +400,16 @@ impl Objects for TalosNode {
         }
     }
 
+    async fn own_key(&self, _: &Whole, key: &ItemKey, request: KeyRequest) -> Result<Option<String>, Failure> {
+        if request == KeyRequest::Remove || self.kind.keeping(key) == Keeping::NeedsKey {
+            return Ok(None);
+        }
+        let ask = || async { Ok(token(&self.configurations().await?.1).map(str::to_owned)) };
+        self.token.get_or_try_init(ask).await.cloned()
+    }
+
     fn still_runs(&self, machine: &Machine, (_, key): &ItemName) -> bool {
-        let Some(leaf) = leaf_of(key) else { return false };
-        let is_staged = value(&machine.active, &leaf) != value(&machine.persistent, &leaf);
-        machine.since_start.runs.contains_key(&leaf.to_string()) || is_staged
+        leaf_of(key).is_some_and(|leaf| machine.waits_for_start(&leaf))
     }
 
     async fn target_status(&self, activation: &Activation) -> Result<TargetStatus, ConnectionError> {

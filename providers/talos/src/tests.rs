@@ -90,6 +90,7 @@ fn resource(attributes: &[(&str, Value)]) -> Resource {
         provider: None,
         depends_on: std::collections::BTreeSet::new(),
         lifecycle: Lifecycle::default(),
+        sensitive: [].into(),
     }
 }
 

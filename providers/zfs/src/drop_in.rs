@@ -92,7 +92,7 @@ pub(crate) fn file<'a>(parameters: impl Iterator<Item = (&'a Name, &'a str)>) ->
 pub(crate) fn text(raw: &Raw) -> Option<String> {
     match raw {
         Raw::File(state) => Some(String::from_utf8_lossy(&state.content).into_owned()),
-        Raw::Absent | Raw::Text(_) => None,
+        Raw::Absent | Raw::Secret(_) | Raw::Text(_) => None,
     }
 }
 

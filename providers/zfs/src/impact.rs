@@ -55,7 +55,7 @@ impl Wanted<'_> {
     pub(crate) fn live_number(&self) -> Option<i128> {
         match &self.found.raw {
             Raw::Text(text) => value::number(text),
-            Raw::Absent | Raw::File(_) => None,
+            Raw::Absent | Raw::File(_) | Raw::Secret(_) => None,
         }
     }
 }

@@ -189,7 +189,7 @@ fn layer(set: Option<Set>) -> Layer {
 fn canonical(raw: &Raw) -> Raw {
     match raw {
         Raw::Text(text) => Raw::Text(value::canonical(text)),
-        Raw::Absent | Raw::File(_) => raw.clone(),
+        Raw::Absent | Raw::File(_) | Raw::Secret(_) => raw.clone(),
     }
 }
 
@@ -197,6 +197,7 @@ fn canonical(raw: &Raw) -> Raw {
 fn show(key: &ItemKey, raw: &Raw) -> String {
     match raw {
         Raw::Absent => "absent".to_owned(),
+        Raw::Secret(_) => tune_core::secret::SENSITIVE.to_owned(),
         Raw::Text(text) => value::canonical(text),
         Raw::File(file) => drop_in::single_name(key)
             .and_then(|name| drop_in::value_in(raw, &name))

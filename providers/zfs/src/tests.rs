@@ -53,6 +53,7 @@ fn resource(parameters: &[(&str, &str)]) -> Resource {
         attributes,
         depends_on: BTreeSet::new(),
         lifecycle: Lifecycle::default(),
+        sensitive: [].into(),
     }
 }
 

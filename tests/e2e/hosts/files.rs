@@ -71,8 +71,9 @@ fn the_page_lists_every_file_that_is_written_and_no_other() {
         fs::write(&path, &bytes[..bytes.len() / 3]).unwrap();
     }
     second.apply().code(0);
-    // A restore by the host has a test of its own, and an export is unfinished only while it is written.
-    let rare = [".tune/.unfinished-…", "/var/lib/tune/LINEAGE/restore.log"].map(str::to_owned);
+    // A restore by the host and old secrets have tests of their own; the rest is there only while it is written.
+    let rare = [".tune/.unfinished-…", ".tune/.next/", ".tune/originals", "/var/lib/tune/LINEAGE/restore.log"]
+        .map(str::to_owned);
     let found = found(&second, host).into_iter().chain(rare).collect::<BTreeSet<_>>();
     assert_eq!(found, listed());
 }

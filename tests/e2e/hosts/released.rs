@@ -1,32 +1,12 @@
 //! What released versions stored keeps opening, whole: states, ledgers, saved plans and recordings.
 
 use std::fs;
-use std::os::unix::fs::PermissionsExt as _;
-use std::path::{Path, PathBuf};
 
 use super::*;
+use crate::released::{copy, stored};
 
 /// The machine on which the stored data was made.
 const MACHINE: &str = "00000000000040008000000000000001\n";
-
-fn stored(path: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/released").join(path)
-}
-
-/// Lays out a stored folder as it lay beside the configuration.
-fn copy(from: &Path, to: &Path) {
-    fs::create_dir_all(to).unwrap();
-    for entry in fs::read_dir(from).unwrap() {
-        let entry = entry.unwrap();
-        let target = to.join(entry.file_name());
-        if entry.path().is_dir() {
-            copy(&entry.path(), &target);
-        } else {
-            fs::copy(entry.path(), &target).unwrap();
-            fs::set_permissions(&target, fs::Permissions::from_mode(0o600)).unwrap();
-        }
-    }
-}
 
 /// The configuration as that version left it, without a state.
 fn project(lab: &Lab, story: &str) -> Project {

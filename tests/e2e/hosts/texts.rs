@@ -184,10 +184,9 @@ fn a_secret_is_nowhere() {
         assert_eq!(found.stdout, "", "{found:?}");
     };
     let uses = [
-        one("\"net.ipv4.tcp_congestion_control\" = var.token"),
         one("\"vm.swappiness\" = var.token"),
-        one("\"vm.swappiness\" = length(var.token)"),
-        one("\"vm.swappiness\" = var.token == \"x\" ? 1 : 2"),
+        one("A").replace("{ A }", "merge({ for key in [var.token] : key => 1 })"),
+        one("A").replace("{ A }", "zipmap([var.token], [1])"),
         one("(var.token) = 10"),
         hosts(&["fawn"]) + &sysctl("etcd", "fawn", RUNBOOK, "drop_in = \"${var.token}.conf\""),
         "host \"fawn\" {\n  address = var.token\n}\n".to_owned() + &sysctl("etcd", "fawn", RUNBOOK, ""),

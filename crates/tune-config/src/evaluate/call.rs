@@ -47,6 +47,9 @@ impl Evaluator<'_> {
             return Value::unknown(function.gives.as_type()).mark(sensitive);
         }
         let secret = arguments.iter().any(Value::has_secret);
+        let makes_keys =
+            ["zipmap", "transpose"].contains(&function.name) && arguments.first().is_some_and(Value::has_secret);
+        let secret_key = makes_keys || arguments.iter().any(Value::has_secret_key);
         let mut call = Call { arguments: converted, files: self.files, secret, cost: 0 };
         let outcome = match function.run {
             Run::Eager(run) => run(&mut call),
@@ -58,7 +61,7 @@ impl Evaluator<'_> {
         }
         let outcome = outcome.map(|value| if function.gives == Shape::Text { as_text(value) } else { value });
         match outcome {
-            Ok(value) if self.spend(length(&value), id) => value.mark(sensitive),
+            Ok(value) if self.spend(length(&value), id) => value.mark(sensitive).mark_keys(secret_key),
             Ok(_) => Value::POISON,
             Err(failure) => {
                 let at = failure.argument.and_then(|position| ids.get(position).copied()).unwrap_or(id);

@@ -28,6 +28,7 @@ struct Growing {
     entries: Entries,
     groups: std::collections::BTreeMap<Arc<str>, Vec<Value>>,
     sensitive: bool,
+    secret_key: bool,
     unknown: bool,
     poison: bool,
 }
@@ -71,6 +72,7 @@ impl Evaluator<'_> {
             Some(_) => Value::map(growing.entries),
         }
         .mark(growing.sensitive)
+        .mark_keys(growing.secret_key)
     }
 
     /// Returns the key and the value of each element.
@@ -128,6 +130,7 @@ impl Evaluator<'_> {
         let key = self.evaluate(key_id);
         let value = self.evaluate(repeat.value);
         growing.sensitive |= key.sensitive;
+        growing.secret_key |= key.sensitive;
         let Some(text) = text_of(&key) else {
             growing.unknown |= key.is_unknown();
             growing.poison |= !key.is_unknown();

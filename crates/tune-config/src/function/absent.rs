@@ -29,7 +29,11 @@ pub(super) const ABSENT: &[Absent] = &[
         why: "the result would be another one every time",
         instead: "make the hash once, for example with `htpasswd -nB`, and give it as a variable with `sensitive = true`",
     },
-    Absent { name: "ephemeralasnull", why: "there are no ephemeral values", instead: "leave it out" },
+    Absent {
+        name: "ephemeralasnull",
+        why: "an ephemeral value may stand wherever a sensitive one may",
+        instead: "leave it out",
+    },
     Absent {
         name: "pathexpand",
         why: "the result would depend on who plans",

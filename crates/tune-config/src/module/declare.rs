@@ -44,7 +44,7 @@ const BLOCKS: [(&str, usize); 12] = [
 ];
 
 const TUNE: [&str; 2] = ["name", "required_version"];
-const VARIABLE: [&str; 6] = ["type", "default", "description", "sensitive", "nullable", "validation"];
+const VARIABLE: [&str; 7] = ["type", "default", "description", "sensitive", "ephemeral", "nullable", "validation"];
 const OUTPUT: [&str; 4] = ["value", "description", "sensitive", "precondition"];
 
 /// Blocks of Terraform, and what to do here instead.
@@ -199,6 +199,7 @@ impl<'a> Declarations<'a> {
         let default = rest.take("default");
         let description = rest.take("description").and_then(|text| constant_text(arena, text, diagnostics));
         let sensitive = rest.take("sensitive").and_then(|flag| constant_bool(arena, flag, diagnostics));
+        let ephemeral = rest.take("ephemeral").and_then(|flag| constant_bool(arena, flag, diagnostics));
         let nullable = rest.take("nullable").and_then(|flag| constant_bool(arena, flag, diagnostics));
         rest.finish(&VARIABLE, diagnostics);
         let variable = VariableBlock {
@@ -207,7 +208,7 @@ impl<'a> Declarations<'a> {
             type_span,
             default,
             description,
-            sensitive: sensitive.unwrap_or(false),
+            sensitive: sensitive == Some(true) || ephemeral == Some(true),
             nullable: nullable.unwrap_or(true),
             validations,
         };

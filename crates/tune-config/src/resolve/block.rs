@@ -78,11 +78,15 @@ impl Resolution<'_> {
     ) -> Value {
         let (value, used) = self.evaluate(attribute.value, instance.surroundings());
         dependencies.merge(used);
-        if value.has_secret() && !may_be_secret {
+        if (value.has_secret() && !may_be_secret) || value.has_secret_key() {
             let path = secret_path(&value);
             let span = self.place(attribute, &path);
             let message = format!("a secret cannot be used in `{}`", path_name(name, &path));
-            let label = "this is made from a sensitive value";
+            let label = if may_be_secret {
+                "a key is made from one, and keys are shown"
+            } else {
+                "this is made from a sensitive value"
+            };
             self.diagnostics.push(
                 Diagnostic::error(code::SENSITIVE_VALUE, span, message, label)
                     .help("use `nonsensitive(…)` if it really is no secret: it will be shown and recorded"),

@@ -1,6 +1,6 @@
 //! What stands in a block that has a schema: every attribute evaluated and converted, blocks put together to values.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use tune_core::path::PathStep;
@@ -26,6 +26,8 @@ pub(super) struct Expected<'s> {
     /// What messages call the block.
     pub what: &'s str,
     pub header: Span,
+    /// Whether every attribute may be a secret, and not only those that the schema calls so.
+    pub takes_secrets: bool,
 }
 
 impl Resolution<'_> {
@@ -53,7 +55,7 @@ impl Resolution<'_> {
             let declared = expected.attributes.and_then(|attributes| attributes.get(name.as_ref()));
             let of_type = declared.map_or(Type::Any, |declared| Type::from(&declared.of_type));
             let path = path.clone().name(name);
-            let may_be_secret = declared.is_some_and(|declared| declared.is_secret);
+            let may_be_secret = expected.takes_secrets || declared.is_some_and(|declared| declared.is_secret);
             let mut value = self.attribute(&path, *attribute, (&of_type, may_be_secret), instance, dependencies);
             if value.is_null() && declared.is_some_and(|declared| declared.required) {
                 self.missing(name, expected.what, expected.header, Some(*attribute));
@@ -65,7 +67,13 @@ impl Resolution<'_> {
             let Some(declared) = expected.attributes.and_then(|attributes| attributes.get(name.as_ref())) else {
                 continue;
             };
-            let value = self.blocks(&path.clone().name(name), &declared.of_type, blocks, instance, dependencies);
+            let value = self.blocks(
+                &path.clone().name(name),
+                (&declared.of_type, expected.takes_secrets),
+                blocks,
+                instance,
+                dependencies,
+            );
             entries.insert(name.clone(), value);
         }
         entries
@@ -75,12 +83,12 @@ impl Resolution<'_> {
     fn blocks(
         &mut self,
         path: &AttributePath,
-        of_type: &SchemaType,
+        (of_type, takes_secrets): (&SchemaType, bool),
         blocks: &[NestedBlock],
         instance: &Instance,
         dependencies: &mut Dependencies,
     ) -> Value {
-        let mut made = Made { path, of_type, items: Vec::new(), unknown: false, poison: false };
+        let mut made = Made { path, of_type, takes_secrets, items: Vec::new(), unknown: false, poison: false };
         for block in blocks {
             let mut unused = made.without_items();
             let made = if block.is_stray { &mut unused } else { &mut made };
@@ -129,7 +137,7 @@ impl Resolution<'_> {
         };
         let attributes = if let SchemaType::Object(attributes) = of { Some(attributes) } else { None };
         let what = format!("`{path}`");
-        let expected = Expected { attributes, what: &what, header: block.header };
+        let expected = Expected { attributes, what: &what, header: block.header, takes_secrets: made.takes_secrets };
         let mut entries = self.content_at(&path, &block.content, expected, instance, dependencies);
         complete(&mut entries, attributes);
         made.items.push((name, Value::map(entries)));
@@ -250,6 +258,7 @@ impl Resolution<'_> {
 struct Made<'m> {
     path: &'m AttributePath,
     of_type: &'m SchemaType,
+    takes_secrets: bool,
     items: Vec<(Option<Arc<str>>, Value)>,
     unknown: bool,
     poison: bool,
@@ -319,6 +328,24 @@ fn value_to_core(value: &Value, of_type: Option<&SchemaType>) -> CoreValue {
         }
         _ => value.to_core(),
     }
+}
+
+/// Returns where the attributes are made from sensitive values.
+pub(super) fn sensitive_paths(entries: &Entries) -> BTreeSet<AttributePath> {
+    let mut found = BTreeSet::new();
+    let secret = entries.iter().filter(|(_, value)| value.has_secret());
+    let mut left: Vec<_> = secret.map(|(name, value)| (AttributePath::attribute(name), value)).collect();
+    while let Some((path, value)) = left.pop() {
+        match &value.data {
+            _ if value.sensitive => drop(found.insert(path)),
+            Data::Map(map) => left.extend(map.entries.iter().map(|(key, inner)| (path.clone().key(key), inner))),
+            Data::List(list) | Data::Set(list) => {
+                left.extend(list.items.iter().enumerate().map(|(at, item)| (path.clone().index(at), item)));
+            }
+            _ => {}
+        }
+    }
+    found
 }
 
 /// Adds every host in a value, in all its depth.

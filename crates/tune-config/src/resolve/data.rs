@@ -43,7 +43,7 @@ impl Resolution<'_> {
         let source = module.vocabulary.source(kind);
         let attributes = source.map(|source| &source.schema.attributes);
         let mut dependencies = Dependencies::default();
-        let expected = Expected { attributes, what: &format!("`{kind}`"), header: block.header };
+        let expected = Expected { attributes, what: &format!("`{kind}`"), header: block.header, takes_secrets: false };
         let entries = self.content(&block.content, expected, instance, &mut dependencies);
         if let Some(attribute) = block.depends_on {
             self.depends_on(attribute, instance, &mut dependencies);

@@ -22,7 +22,7 @@ impl Resolution<'_> {
     pub(super) fn provider(&mut self, name: &str, alias: Option<&str>, block: &InstanceBlock) -> Value {
         let attributes = self.module.vocabulary.provider(name).map(|schema| &schema.attributes);
         let what = format!("the provider `{name}`");
-        let expected = Expected { attributes, what: &what, header: block.header };
+        let expected = Expected { attributes, what: &what, header: block.header, takes_secrets: false };
         let entries = self.content(&block.content, expected, &Instance::single(), &mut Dependencies::default());
         let incomplete = entries.values().any(|value| value.has_poison() || value.has_unknown());
         if !incomplete && attributes.is_some() && self.scope().is_certain {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use tune_core::resource::{Consent, Lifecycle, Resource};
 use tune_core::{Address, AttributePath};
 
-use super::content::{Expected, complete, hosts_in, to_core};
+use super::content::{Expected, complete, hosts_in, sensitive_paths, to_core};
 use super::instance::Instance;
 use super::{Dependencies, Resolution};
 use crate::code;
@@ -31,7 +31,7 @@ impl Resolution<'_> {
     ) -> Value {
         let schema = self.module.vocabulary.kind(kind);
         let attributes = schema.map(|schema| &schema.attributes);
-        let expected = Expected { attributes, what: &format!("`{kind}`"), header: block.header };
+        let expected = Expected { attributes, what: &format!("`{kind}`"), header: block.header, takes_secrets: true };
         let entries = self.content(&block.content, expected, instance, &mut dependencies);
         if let Some(attribute) = block.depends_on {
             self.depends_on(attribute, instance, &mut dependencies);
@@ -71,6 +71,7 @@ impl Resolution<'_> {
                 provider: provider.flatten(),
                 depends_on,
                 lifecycle,
+                sensitive: sensitive_paths(&entries),
             };
             self.configuration.resources.insert(address, resource);
         }

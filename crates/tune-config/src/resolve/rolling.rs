@@ -40,7 +40,7 @@ impl Resolution<'_> {
             let source = module.vocabulary.source(&probe.kind);
             let attributes = source.map(|source| &source.schema.attributes);
             let what = format!("`{}`", probe.kind);
-            let expected = Expected { attributes, what: &what, header: probe.header };
+            let expected = Expected { attributes, what: &what, header: probe.header, takes_secrets: false };
             let mut unused = Dependencies::default();
             let entries = self.content(&probe.content, expected, &Instance::single(), &mut unused);
             let provider = source.and_then(|source| source.schema.provider).map(|default| {

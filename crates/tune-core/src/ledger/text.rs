@@ -14,8 +14,10 @@ use crate::identity::Identity;
 use crate::item::{FileState, HostId, ItemKey, Raw};
 use crate::state::ResourceRecord;
 
-/// The version that this program writes. It reads every earlier one.
-const VERSION: u32 = 2;
+/// The newest version, which has secrets. This program reads every earlier one.
+const VERSION: u32 = 3;
+/// The version of a ledger without any, so that colleagues with an earlier program go on reading it.
+const WITHOUT_SECRETS: u32 = 2;
 
 /// Why a stored ledger cannot be read. Each goes on after the ledger's name.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -76,6 +78,8 @@ struct StoredEntry {
     owes: Vec<String>,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     doubted: bool,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    secret: bool,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -98,6 +102,7 @@ enum StoredRaw {
     Absent,
     Text(String),
     File { content: String, mode: String, uid: u32, gid: u32 },
+    Sealed(String),
 }
 
 /// Returns the text of `ledger.json`.
@@ -123,6 +128,7 @@ fn stored(ledger: &Ledger) -> Stored {
         rolled_back_in: entry.rolled_back_in,
         owes: entry.owes.iter().map(|owed| format!("{} {}", owed.verb.word(), owed.subject)).collect(),
         doubted: entry.doubted,
+        secret: entry.is_secret,
     };
     let resource = |record: &ResourceRecord| StoredResource {
         host: Some(record.host.0.clone()).filter(|host| *host != ledger.host_id),
@@ -130,8 +136,9 @@ fn stored(ledger: &Ledger) -> Stored {
         prevent_revert: record.prevent_revert,
         guest: record.guest.as_ref().map(ToString::to_string),
     };
+    let has_secrets = ledger.entries.values().any(|entry| entry.is_secret || entry.forms().any(Raw::is_secret));
     let mut stored = Stored {
-        version: VERSION,
+        version: if has_secrets { VERSION } else { WITHOUT_SECRETS },
         sum: None,
         lineage: ledger.lineage.clone(),
         epoch: ledger.epoch,
@@ -180,6 +187,7 @@ pub fn from_json(json: &[u8]) -> Result<Ledger, LedgerError> {
             rolled_back_in: entry.rolled_back_in,
             owes: entry.owes.iter().map(|owed| activation(owed)).collect::<Result<_, _>>()?,
             doubted: entry.doubted,
+            is_secret: entry.secret,
         };
         entries.insert_mut((entry.kind, ItemKey(entry.key)), loaded);
     }
@@ -219,6 +227,7 @@ fn activation(text: &str) -> Result<Activation, LedgerError> {
 fn store(raw: &Raw) -> StoredRaw {
     match raw {
         Raw::Absent => StoredRaw::Absent,
+        Raw::Secret(sealed) => StoredRaw::Sealed(sealed.clone()),
         Raw::Text(text) => StoredRaw::Text(text.clone()),
         Raw::File(file) => StoredRaw::File {
             content: STANDARD.encode(&file.content),
@@ -232,6 +241,7 @@ fn store(raw: &Raw) -> StoredRaw {
 fn load(stored: StoredRaw) -> Result<Raw, LedgerError> {
     Ok(match stored {
         StoredRaw::Absent => Raw::Absent,
+        StoredRaw::Sealed(sealed) => Raw::Secret(sealed),
         StoredRaw::Text(text) => Raw::Text(text),
         StoredRaw::File { content, mode, uid, gid } => Raw::File(FileState {
             content: STANDARD.decode(content).map_err(|error| LedgerError::Damaged(error.to_string()))?,
@@ -250,6 +260,7 @@ mod tests {
     fn raw() -> impl Strategy<Value = Raw> {
         prop_oneof![
             Just(Raw::Absent),
+            "[a-f ]{0,12}".prop_map(Raw::Secret),
             ".{0,12}".prop_map(Raw::Text),
             (proptest::collection::vec(any::<u8>(), 0..40), 0u32..0o10000, any::<u32>(), any::<u32>())
                 .prop_map(|(content, mode, uid, gid)| Raw::File(FileState { content, mode, uid, gid })),
@@ -271,6 +282,7 @@ mod tests {
                 rolled_back_in,
                 owes,
                 doubted,
+                is_secret: recorded == Some(0),
             })
     }
 

@@ -12,6 +12,12 @@ pub const SAME_MACHINE: Code = Code("tune::plan::same_machine");
 pub const OTHER_MACHINE: Code = Code("tune::plan::other_machine");
 /// A danger that the user has not accepted.
 pub const CONSENT: Code = Code("tune::plan::consent");
+/// A secret that is not marked as one, or whose original cannot be kept without more.
+pub const SECRET: Code = Code("tune::plan::secret");
+/// A sensitive value in the place of a name.
+pub const SECRET_NAME: Code = Code("tune::plan::secret_name");
+/// A secret that is to be put back and cannot be had.
+pub const LOST_SECRET: Code = Code("tune::plan::lost_secret");
 /// A revert that `prevent_revert` forbids.
 pub const PREVENTED: Code = Code("tune::plan::prevent_revert");
 /// A revert whose original is not known.
@@ -84,6 +90,30 @@ pub const EXPLANATIONS: &[Explanation] = &[
         title: "a change needs your consent",
         text: "The change is dangerous, and a reviewer should see that in the configuration. Add the word from the \
                message to `lifecycle { accept = [...] }` in the resource, or change the value.",
+    },
+    Explanation {
+        code: SECRET,
+        title: "a value is a secret",
+        text: "Its name or its form says so. Take a new value from a variable with `sensitive = true`, or write \
+               `sensitive(…)` around it. Then it is set like any other, and never shown.\n\n\
+               In an API, a secret that is overwritten is kept sealed, and cannot be restored without the key. That needs \
+               `lifecycle { accept = [\"secret\"] }`. Proxmox has no place for a key, so it also needs yours, in \
+               `TUNE_KEY`.",
+    },
+    Explanation {
+        code: SECRET_NAME,
+        title: "a secret stands in the place of a name",
+        text: "The value of a setting can be a secret. What says which setting is meant cannot: plans and the state show \
+               hosts, objects, paths and the names of settings. Use `nonsensitive(…)` if it really is no secret.",
+    },
+    Explanation {
+        code: LOST_SECRET,
+        title: "a secret cannot be put back",
+        text: "The state has only a digest of it, and the system has it sealed with a key that is not here, or has it no \
+               more. Nothing of the resource is written.\n\n\
+               Give the key in `TUNE_KEY`, or in `TUNE_OLD_KEY` if it was changed since. If it is lost, set the value by \
+               hand, or give the resource up with `tune state rm`. Only originals are kept: to go back to a secret that an \
+               earlier apply has set, apply that value again.",
     },
     Explanation {
         code: PREVENTED,

@@ -160,6 +160,9 @@ impl<'a> Planning<'a> {
         if facts.ledgers.is_none() {
             return false;
         }
+        if self.own[address].iter().any(|ledger| facts.to_seal.contains(&ledger.lineage)) {
+            return true;
+        }
         let state = self.request.state;
         let items = || asked.record.as_ref().into_iter().flat_map(|id| state.items_on(id));
         if matches!(asked.host.transport, Transport::Api(_)) {
@@ -301,10 +304,11 @@ impl<'a> Planning<'a> {
         if let Some(raw) = self.before_general(kind, id, &found.raw) {
             return Adopted::Recovered(Some(raw));
         }
-        let next_boot = found.next_start.value.as_ref().map(|value| match &found.next_start.source {
-            Some(source) => format!("{value} ({source})"),
-            None => value.clone(),
-        });
+        let next_boot =
+            found.next_start.shown().filter(|_| !found.raw.is_secret()).map(|value| match &found.next_start.source {
+                Some(source) => format!("{value} ({source})"),
+                None => value.to_owned(),
+            });
         Adopted::Read { raw: found.raw.clone(), next_boot }
     }
 

@@ -156,6 +156,7 @@ impl<'a> Joining<'a> {
         for (key, entry) in &ledger.entries {
             let item = ItemId { host: id.clone(), kind: key.0.clone(), key: key.1.clone() };
             let known = self.state.items.get(&item);
+            let is_newer = is_newer || known.is_some_and(|record| self.opens_more(&item, record, entry));
             let says_nothing_new = match known {
                 // Only a run that did not come to its end leaves more than one value of ours.
                 Some(_) => !is_newer && entry.ours.len() < 2,
@@ -199,6 +200,13 @@ impl<'a> Joining<'a> {
             // The runs of another state are counted on their own.
             None => ledger.lineage != self.request.state.lineage || ledger.epoch > self.request.state.last_run,
         }
+    }
+
+    /// Returns whether a ledger has the secrets that a record names by the digests of a key which is gone.
+    fn opens_more(&self, item: &ItemId, record: &Record, entry: &LedgerEntry) -> bool {
+        let kind = self.request.kinds.get(item.kind.as_str());
+        let is_lost = |raw: &Raw| kind.is_some_and(|kind| kind.is_lost(raw));
+        record.forms().any(is_lost) && !entry.forms().any(is_lost)
     }
 
     /// Returns the record that an entry makes of an item.

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Mistake, OTHER_MACHINE, Related, Request, SAME_MACHINE, Wanted};
+use super::{Mistake, OTHER_MACHINE, Operation, Related, Request, SAME_MACHINE, Wanted};
 use crate::address::Address;
 use crate::contract::{Lookup, ReadRequest};
 use crate::item::{HostId, ItemKey};
@@ -111,6 +111,13 @@ pub fn lookups(request: &Request<'_>, wanted: &Wanted, matching: &Matching) -> B
         if let Some(kinds) = keys.get_mut(&desired.host) {
             let keys = desired.items.iter().map(|item| item.key.clone());
             kinds.entry(desired.kind_of_items(&resource.kind)).or_default().extend(keys);
+        }
+    }
+    // A user who may not list an API hears the ledgers of what is asked for by name.
+    for ((host, kind, key), owner) in wanted.claimed.iter().filter(|_| *request.operation == Operation::Destroy) {
+        let is_api = matching.asked.get(host).is_some_and(|asked| matches!(asked.host.transport, Transport::Api(_)));
+        if let Some(kinds) = keys.get_mut(host).filter(|_| is_api && !request.state.resources.contains_key(owner)) {
+            kinds.entry(kind).or_default().insert(key.clone());
         }
     }
     for (address, heard) in &wanted.heard {

@@ -11,6 +11,7 @@ mod member;
 mod order;
 mod record;
 mod schedule;
+mod secrets;
 #[cfg(test)]
 mod tests;
 mod wanted;
@@ -246,7 +247,7 @@ impl ItemPlan {
         let is_unset =
             self.step.change().map_or(self.live.as_ref(), |change| Some(&change.before)) == Some(&Raw::Absent);
         let makes_file = self.step.change().is_some_and(|change| matches!(change.after, Raw::File(_)));
-        self.next_start.value.as_deref().filter(|_| is_unset && !makes_file)
+        self.next_start.shown().filter(|_| is_unset && !makes_file)
     }
 
     /// Returns whether a write makes something that was not there, not even as a default.

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{CLAIMED_TWICE, Mistake, NO_SUCH_ADDRESS, Operation, Plan, Related, Request};
+use super::{CLAIMED_TWICE, Mistake, NO_SUCH_ADDRESS, Operation, Plan, Related, Request, secrets};
 use crate::address::Address;
 use crate::contract::{self, Desired, DesiredItem, Kind, Kinds, NOT_A_HOST, no_shell};
 use crate::graph;
@@ -11,6 +11,7 @@ use crate::ledger::LedgerEntry;
 use crate::path::AttributePath;
 use crate::problem::Problem;
 use crate::resource::{Host, Resource, Transport};
+use crate::state::State;
 
 /// What the selected part of a configuration wants.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -86,7 +87,11 @@ impl Wanted {
 
 /// Returns what is wanted, or every mistake in the resources' attributes and every item that two resources claim.
 pub fn wanted(request: &Request<'_>) -> Result<Wanted, Vec<Mistake>> {
-    let all = desired(request.kinds, request.hosts, request.resources)?;
+    let all = items(request.kinds, request.hosts, request.resources)?;
+    // How a secret is written must not stand in the way back.
+    if *request.operation == Operation::Apply {
+        refuse(secrets::in_the_clear(request.kinds, request.resources, &all, request.state))?;
+    }
     let selected = selected(request)?;
     let is_wanted = |address: &Address| *request.operation == Operation::Apply && selected.contains(address);
     let bystanders = bystanders(request, &all, is_wanted);
@@ -124,6 +129,20 @@ pub fn desired(
     hosts: &BTreeMap<Address, Host>,
     resources: &BTreeMap<Address, Resource>,
 ) -> Result<BTreeMap<Address, Desired>, Vec<Mistake>> {
+    let all = items(kinds, hosts, resources)?;
+    refuse(secrets::in_the_clear(kinds, resources, &all, &State::default()))?;
+    Ok(all)
+}
+
+fn refuse(mistakes: Vec<Mistake>) -> Result<(), Vec<Mistake>> {
+    if mistakes.is_empty() { Ok(()) } else { Err(mistakes) }
+}
+
+fn items(
+    kinds: &Kinds,
+    hosts: &BTreeMap<Address, Host>,
+    resources: &BTreeMap<Address, Resource>,
+) -> Result<BTreeMap<Address, Desired>, Vec<Mistake>> {
     let mut desired = BTreeMap::new();
     let mut mistakes = Vec::new();
     for (address, resource) in resources {
@@ -143,7 +162,7 @@ pub fn desired(
         }
     }
     mistakes.extend(overlaps(kinds, &desired));
-    if mistakes.is_empty() { Ok(desired) } else { Err(mistakes) }
+    refuse(mistakes).map(|()| desired)
 }
 
 /// Returns what a resource wants on this host, which depends on how the host is reached.

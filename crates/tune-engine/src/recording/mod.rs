@@ -3,7 +3,7 @@
 //!
 //! [`Recorder`] stands between the engine and the connections of a live plan and keeps what they answer; [`Replay`] stands
 //! in their place and gives it again. A plan from a recording is the plan that it was made with, as long as the
-//! configuration is the same. The file holds no secret, because neither readings nor the state hold one, and attributes
+//! configuration is the same. The file holds no secret, because the [vault](crate::vault) takes them out, and attributes
 //! of questions and answers that their schema calls secret are left out.
 
 mod record;
@@ -16,6 +16,8 @@ pub use record::Recorder;
 pub use replay::Replay;
 pub(crate) use text::to_json;
 pub use text::{parse, print, schema, write};
+use tune_core::item::Raw;
+use tune_core::ledger::LedgerEntry;
 use tune_core::reading::{Facts, Reading, Unreachable, Unreadable};
 use tune_core::rollout::Query;
 use tune_core::schema::KindSchema;
@@ -61,6 +63,15 @@ pub struct Datum {
 }
 
 impl Recording {
+    /// Returns whether it names a secret.
+    fn has_secrets(&self) -> bool {
+        let hosts = || self.hosts.values().flatten();
+        let found = hosts().flat_map(|host| host.kinds.values()).flat_map(|reading| reading.items.values().flatten());
+        let ledgers = hosts().flat_map(|host| host.facts.ledgers.iter().flatten());
+        let carried = ledgers.flat_map(|ledger| ledger.entries.values()).flat_map(LedgerEntry::forms);
+        self.state.has_secrets() || found.map(|found| &found.raw).chain(carried).any(Raw::is_secret)
+    }
+
     /// Keeps what `data` blocks were answered.
     pub fn note(&mut self, sources: &Sources, queries: &[Query], looked: &Looked) {
         for query in queries {

@@ -21,8 +21,10 @@ use crate::store::export;
 use crate::store::local::Export;
 use crate::store::mirror::{ActivationText, Nonsense, RawText, ResourceText};
 
-/// The version of the format that this program writes, and the newest that it reads.
-const VERSION: u32 = 1;
+/// The newest version of the format, which has digests of secrets.
+const VERSION: u32 = 2;
+/// The version of a recording without any.
+const WITHOUT_SECRETS: u32 = 1;
 
 /// Everything that one plan of tune looked at: what `tune test` plans against.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
@@ -254,7 +256,7 @@ pub fn schema() -> Json {
 /// Returns a recording as text.
 pub fn print(recording: &Recording) -> String {
     let document = Document {
-        version: VERSION,
+        version: if recording.has_secrets() { VERSION } else { WITHOUT_SECRETS },
         controller: recording.controller.clone(),
         hosts: recording.hosts.iter().map(|(name, host)| (name.to_string(), host.into())).collect(),
         data: recording.data.iter().map(|(name, datum)| (name.to_string(), datum.into())).collect(),
@@ -336,6 +338,7 @@ impl TryFrom<FactsText> for Facts {
     fn try_from(text: FactsText) -> Result<Self, Nonsense> {
         let ledgers = |ledgers: Vec<LedgerText>| ledgers.into_iter().map(TryInto::try_into).collect();
         Ok(Self {
+            to_seal: BTreeSet::new(),
             machine_id: text.machine_id,
             boot_id: text.boot_id,
             host_keys: text.host_keys,
@@ -399,6 +402,7 @@ impl TryFrom<LedgerText> for Ledger {
         let mut entries = Entries::default();
         for entry in text.entries {
             let read = LedgerEntry {
+                is_secret: false,
                 address: entry.address,
                 original: entry.original.map(Raw::try_from).transpose()?,
                 ours: entry.ours.into_iter().map(Raw::try_from).collect::<Result<_, _>>()?,

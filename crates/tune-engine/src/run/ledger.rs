@@ -164,6 +164,7 @@ fn as_recorded(base: &State, id: &ItemId, record: &Record) -> LedgerEntry {
         rolled_back_in: record.rolled_back_in,
         owes: record.owes.clone(),
         doubted: base.doubted.contains(id),
+        is_secret: false,
     }
 }
 

@@ -22,6 +22,7 @@ use tune_core::resource::{Become, Consent, Host, SshDestination, Transport};
 use tune_core::rollout::{Cap, Check, OnFailure, Query, Rollout};
 
 use super::*;
+use crate::Keyring;
 
 const CODE: tune_core::problem::Code = tune_core::problem::Code("tune::toy::code");
 
@@ -408,7 +409,7 @@ fn no_secret_and_nothing_of_the_moment_is_in_the_file() {
 fn version_1_is_written_and_read_as_ever() {
     let golden = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/local/golden/saved-plan.v1");
     current(&golden, &print(&saved(), &key()));
-    assert_eq!(read(&golden, &key()).unwrap(), saved());
+    assert_eq!(read(&golden, &key(), &Keyring::default()).unwrap(), saved());
 }
 
 #[test]
@@ -497,18 +498,18 @@ fn a_file_is_written_over_a_saved_plan_only_and_read_within_bounds() {
     let path = |name: &str| folder.path().join(name);
     fs::write(path("mine"), "precious").unwrap();
     fs::write(path("empty"), "").unwrap();
-    assert!(matches!(write(&path("mine"), &saved(), &key()), Err(SavedPlanError::InTheWay)));
+    assert!(matches!(write(&path("mine"), &saved(), &key(), &Keyring::default()), Err(SavedPlanError::InTheWay)));
     assert_eq!(fs::read_to_string(path("mine")).unwrap(), "precious");
     for name in ["empty", "new", "new"] {
-        write(&path(name), &saved(), &key()).unwrap();
-        assert_eq!(read(&path(name), &key()).unwrap(), saved());
+        write(&path(name), &saved(), &key(), &Keyring::default()).unwrap();
+        assert_eq!(read(&path(name), &key(), &Keyring::default()).unwrap(), saved());
     }
     let huge = fs::File::create(path("huge")).unwrap();
     huge.set_len(LARGEST + 1).unwrap();
-    assert!(matches!(read(&path("huge"), &key()), Err(SavedPlanError::TooLarge)));
-    assert!(matches!(read(Path::new("/dev/zero"), &key()), Err(SavedPlanError::Other)));
-    assert!(matches!(read(&path("none"), &key()), Err(SavedPlanError::Store(_))));
-    assert!(matches!(read(folder.path(), &key()), Err(SavedPlanError::Store(_))));
+    assert!(matches!(read(&path("huge"), &key(), &Keyring::default()), Err(SavedPlanError::TooLarge)));
+    assert!(matches!(read(Path::new("/dev/zero"), &key(), &Keyring::default()), Err(SavedPlanError::Other)));
+    assert!(matches!(read(&path("none"), &key(), &Keyring::default()), Err(SavedPlanError::Store(_))));
+    assert!(matches!(read(folder.path(), &key(), &Keyring::default()), Err(SavedPlanError::Store(_))));
 }
 
 proptest! {

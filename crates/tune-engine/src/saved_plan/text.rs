@@ -12,8 +12,9 @@ use tune_core::problem::Code;
 
 use super::{SavedPlan, Shown};
 use crate::error::{SAVED_PLAN_DAMAGED, SAVED_PLAN_FOREIGN};
-use crate::file;
+use crate::keyring::Keyring;
 use crate::store::{Key, StoreError, key};
+use crate::{envelope, file};
 
 /// The version of the format that this program writes, and the only one that it reads.
 const VERSION: u32 = 1;
@@ -140,17 +141,17 @@ pub fn parse_shown(bytes: &[u8], key: Option<&Key>) -> Result<Shown, SavedPlanEr
 }
 
 /// Reads a saved plan from a file.
-pub fn read(path: &Path, key: &Key) -> Result<SavedPlan, SavedPlanError> {
-    parse(&bytes_of(path)?, key)
+pub fn read(path: &Path, key: &Key, keyring: &Keyring) -> Result<SavedPlan, SavedPlanError> {
+    parse(&bytes_of(path, keyring)?, key)
 }
 
 /// Reads what a saved plan shows from a file, as [`parse_shown`] does.
-pub fn read_shown(path: &Path, key: Option<&Key>) -> Result<Shown, SavedPlanError> {
-    parse_shown(&bytes_of(path)?, key)
+pub fn read_shown(path: &Path, key: Option<&Key>, keyring: &Keyring) -> Result<Shown, SavedPlanError> {
+    parse_shown(&bytes_of(path, keyring)?, key)
 }
 
 /// Reads a file that is not waited for: a pipe or a device is no saved plan.
-fn bytes_of(path: &Path) -> Result<Vec<u8>, SavedPlanError> {
+fn bytes_of(path: &Path, keyring: &Keyring) -> Result<Vec<u8>, SavedPlanError> {
     let failed = |source| StoreError::Io { what: "read", path: path.to_owned(), source };
     let found = std::fs::metadata(path).map_err(failed)?;
     if found.is_dir() {
@@ -164,7 +165,12 @@ fn bytes_of(path: &Path) -> Result<Vec<u8>, SavedPlanError> {
     if found.len() > LARGEST || file.read_to_end(&mut bytes).map_err(failed)? as u64 > LARGEST {
         return Err(SavedPlanError::TooLarge);
     }
-    Ok(bytes)
+    let Some(sealed) =
+        bytes.strip_prefix(BEGINNING.as_bytes()).filter(|rest| rest.starts_with(envelope::BEGINNING.as_bytes()))
+    else {
+        return Ok(bytes);
+    };
+    Ok(keyring.open(sealed.to_vec()).map_err(|why| StoreError::Sealed { path: path.to_owned(), why })?.content)
 }
 
 /// Fails if a plan cannot be saved here: what is there is neither a saved plan nor an empty file.
@@ -183,9 +189,10 @@ pub fn check(path: &Path) -> Result<(), SavedPlanError> {
 }
 
 /// Saves a plan in a file that only its owner may read, in the place of one that was saved there before.
-pub fn write(path: &Path, plan: &SavedPlan, key: &Key) -> Result<(), SavedPlanError> {
+pub fn write(path: &Path, plan: &SavedPlan, key: &Key, keyring: &Keyring) -> Result<(), SavedPlanError> {
     check(path)?;
     let bytes = print(plan, key);
+    let bytes = keyring.envelope(&bytes).map_or(bytes, |sealed| format!("{BEGINNING}{sealed}\n").into_bytes());
     if bytes.len() as u64 > LARGEST {
         return Err(SavedPlanError::TooLarge);
     }

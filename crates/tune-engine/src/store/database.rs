@@ -20,9 +20,13 @@ use tune_core::state::{RunRecord, State};
 use super::StoreError;
 use super::events::{self, FIRST, Link};
 use super::export::head;
+use super::folder::StateFolder;
+use super::key::Key;
 use super::mirror::{HostText, ItemText, Nonsense, ResourceText, RunText, address};
 use super::record::{self, Unusable};
 use super::rest::RestText;
+use crate::clock::random;
+use crate::keyring::{Keyring, SealError};
 
 /// Memory for pages, in bytes.
 const CACHE: u64 = 64 << 20;
@@ -43,6 +47,8 @@ pub(super) enum Fault {
     Damaged(String),
     /// A newer program wrote it.
     Newer(u8),
+    /// No key that is given opens it.
+    Sealed(SealError),
     /// The disk refused.
     Io(io::Error),
 }
@@ -51,6 +57,11 @@ pub(super) enum Fault {
 pub(super) struct Database {
     folder: PathBuf,
     db: Db,
+    coding: Coding,
+    /// Whether it is sealed in another way than it would be now.
+    pub(super) has_other_seal: bool,
+    /// Whether a version made it that wrote secrets. Its log may keep some that no record has any more.
+    pub(super) may_keep_secrets: bool,
     /// What the state is called; how often the database was opened.
     meta: Tree,
     hosts: Tree,
@@ -67,6 +78,32 @@ pub(super) struct Database {
     synced: BTreeSet<OsString>,
 }
 
+/// How records and their keys are written.
+#[derive(Debug)]
+struct Coding {
+    keyring: Keyring,
+    /// What hides the keys of a sealed database, which are names of hosts and settings.
+    names: Option<Key>,
+}
+
+impl Coding {
+    fn key(&self, name: &[u8]) -> Vec<u8> {
+        self.names.as_ref().map_or_else(|| name.to_vec(), |key| key.derive("name", name).to_vec())
+    }
+
+    fn write(&self, content: &impl Serialize) -> Vec<u8> {
+        self.keyring.seal(record::seal(content))
+    }
+
+    fn read<T: serde::de::DeserializeOwned>(&self, bytes: &[u8]) -> Result<T, Fault> {
+        Ok(record::open(&self.keyring.open(bytes.to_vec())?.content)?)
+    }
+
+    fn values<T: serde::de::DeserializeOwned>(&self, tree: &Tree) -> Result<Vec<T>, Fault> {
+        tree.iter().map(|entry| self.read(&entry?.1)).collect()
+    }
+}
+
 #[derive(Debug, Serialize, Deserialize)]
 struct Title {
     lineage: String,
@@ -81,11 +118,13 @@ struct Title {
 const PATIENCE: usize = 200;
 
 const TITLE: &[u8] = b"title";
+/// Holds the key for names, or that there is none. It is written once, when the database is made.
+const NAMES: &[u8] = b"names";
 const OPENED: &[u8] = b"opened";
 
 impl Database {
     /// Opens the database in a folder and reads all of it, so that damage shows now; `None` if it is new.
-    pub(super) fn open(folder: &Path) -> Result<(Self, Option<Content>), Fault> {
+    pub(super) fn open(folder: &StateFolder) -> Result<(Self, Option<Content>), Fault> {
         // Some damage makes sled panic where it should complain.
         catch_unwind(AssertUnwindSafe(|| {
             let mut database = Self::connect(folder)?;
@@ -95,7 +134,7 @@ impl Database {
         .unwrap_or_else(|_| Err(Fault::Damaged("the database gave up while it was read".to_owned())))
     }
 
-    fn connect(folder: &Path) -> Result<Self, Fault> {
+    fn connect(folder: &StateFolder) -> Result<Self, Fault> {
         let path = place(folder);
         let config =
             sled::Config::new().path(&path).mode(sled::Mode::LowSpace).flush_every_ms(None).cache_capacity(CACHE);
@@ -109,6 +148,9 @@ impl Database {
             journal: db.open_tree("journal")?,
             folder: path,
             db,
+            coding: Coding { keyring: folder.keyring.clone(), names: None },
+            has_other_seal: false,
+            may_keep_secrets: false,
             entries: 0,
             link: FIRST,
             log: None,
@@ -117,23 +159,35 @@ impl Database {
     }
 
     fn read(&mut self) -> Result<Option<Content>, Fault> {
-        let Some(title) = self.meta.get(TITLE)? else { return Ok(None) };
-        let title: Title = record::open(&title)?;
+        let Some(title) = self.meta.get(TITLE)? else {
+            let names = self.coding.keyring.seals().then(random::<32>);
+            self.meta.insert(NAMES, self.coding.write(&names))?;
+            self.coding.names = names.map(Key::new);
+            return Ok(None);
+        };
+        let title: Title = self.coding.read(&title)?;
+        if let Some(names) = self.meta.get(NAMES)? {
+            let names = self.coding.keyring.open(names.to_vec())?;
+            self.has_other_seal = names.is_outdated;
+            self.coding.names = record::open::<Option<[u8; 32]>>(&names.content)?.map(Key::new);
+        } else {
+            (self.has_other_seal, self.may_keep_secrets) = (self.coding.keyring.seals(), true);
+        }
         let mut state =
             State { lineage: title.lineage, serial: title.serial, last_run: title.last_run, ..State::default() };
         title.rest.add_to(&mut state)?;
-        for (id, host) in values::<(String, HostText)>(&self.hosts)? {
+        for (id, host) in self.coding.values::<(String, HostText)>(&self.hosts)? {
             state.hosts.insert(HostId(id), host.try_into()?);
         }
-        for (name, resource) in values::<(String, ResourceText)>(&self.resources)? {
+        for (name, resource) in self.coding.values::<(String, ResourceText)>(&self.resources)? {
             state.resources.insert(address(&name)?, resource.try_into()?);
         }
-        for item in values::<ItemText>(&self.items)? {
+        for item in self.coding.values::<ItemText>(&self.items)? {
             let (id, record) = item.try_into()?;
             state.items.insert(id, record);
         }
         let mut runs = Vec::new();
-        for run in values::<RunText>(&self.runs)? {
+        for run in self.coding.values::<RunText>(&self.runs)? {
             runs.push(run.try_into()?);
         }
         if head(&state, &runs) != title.head {
@@ -150,7 +204,7 @@ impl Database {
             if key.as_ref() != (position as u64).to_be_bytes() {
                 return Err(Fault::Damaged("an entry of the journal is missing".to_owned()));
             }
-            let (event, link) = events::event(&value, &self.link)?;
+            let (event, link) = events::event(&self.coding.keyring.open(value.to_vec())?.content, &self.link)?;
             read.push(event);
             self.link = link;
             self.entries = position as u64 + 1;
@@ -172,13 +226,24 @@ impl Database {
         Ok(before + 1)
     }
 
+    /// Makes a database with this content in another folder. It goes on counting the openings of this one, because hosts take
+    /// nothing with a number that they have seen.
+    pub(super) fn write_anew(&self, folder: &StateFolder, content: &Content) -> Result<(), Fault> {
+        let (mut next, _) = Self::open(folder)?;
+        if let Some(opened) = self.meta.get(OPENED)? {
+            next.meta.insert(OPENED, opened)?;
+        }
+        next.replace(&State::default(), &content.state, &content.runs, 0)?;
+        next.append(&content.events)
+    }
+
     /// Appends to the journal; durable when it returns.
     pub(super) fn append(&mut self, events: &[Event]) -> Result<(), Fault> {
         let (mut entries, mut link) = (self.entries, self.link);
         let mut batch = Batch::default();
         for event in events {
             let (bytes, next) = events::entry(event, &link);
-            batch.insert(&entries.to_be_bytes(), bytes);
+            batch.insert(&entries.to_be_bytes(), self.coding.keyring.seal(bytes));
             link = next;
             entries += 1;
         }
@@ -198,8 +263,9 @@ impl Database {
             head: head(new, runs),
             rest: new.into(),
         };
-        let (hosts, resources, items) = (hosts(old, new), resources(old, new), items(old, new));
-        let runs = self::runs(&runs[known..]);
+        let coding = &self.coding;
+        let (hosts, resources, items) = (hosts(coding, old, new), resources(coding, old, new), items(coding, old, new));
+        let runs = self::runs(coding, &runs[known..]);
         let mut journal = Batch::default();
         for entry in 0..self.entries {
             journal.remove(&entry.to_be_bytes());
@@ -207,7 +273,7 @@ impl Database {
         let trees = (&self.meta, &self.hosts, &self.resources, &self.items, &self.runs, &self.journal);
         trees
             .transaction(|(in_meta, in_hosts, in_resources, in_items, in_runs, in_journal)| {
-                in_meta.insert(TITLE, record::seal(&title))?;
+                in_meta.insert(TITLE, coding.write(&title))?;
                 in_hosts.apply_batch(&hosts)?;
                 in_resources.apply_batch(&resources)?;
                 in_items.apply_batch(&items)?;
@@ -332,51 +398,47 @@ fn copy(from: &Path, to: &Path) -> io::Result<()> {
     Ok(())
 }
 
-fn values<T: serde::de::DeserializeOwned>(tree: &Tree) -> Result<Vec<T>, Fault> {
-    tree.iter().map(|entry| Ok(record::open(&entry?.1)?)).collect()
-}
-
-fn hosts(old: &State, new: &State) -> Batch {
+fn hosts(coding: &Coding, old: &State, new: &State) -> Batch {
     let mut batch = Batch::default();
     for id in old.hosts.keys().filter(|id| !new.hosts.contains_key(id)) {
-        batch.remove(id.0.as_bytes());
+        batch.remove(coding.key(id.0.as_bytes()));
     }
     for (id, host) in new.hosts.iter().filter(|(id, host)| old.hosts.get(id) != Some(host)) {
-        batch.insert(id.0.as_bytes(), record::seal(&(&id.0, HostText::from(host))));
+        batch.insert(coding.key(id.0.as_bytes()), coding.write(&(&id.0, HostText::from(host))));
     }
     batch
 }
 
-fn resources(old: &State, new: &State) -> Batch {
-    let key = |name: &Address| name.to_string().into_bytes();
+fn resources(coding: &Coding, old: &State, new: &State) -> Batch {
+    let key = |name: &Address| coding.key(name.to_string().as_bytes());
     let mut batch = Batch::default();
     for name in old.resources.keys().filter(|name| !new.resources.contains_key(name)) {
         batch.remove(key(name));
     }
     for (name, record) in new.resources.iter().filter(|(name, record)| old.resources.get(name) != Some(record)) {
-        batch.insert(key(name), record::seal(&(name.to_string(), ResourceText::from(record))));
+        batch.insert(key(name), coding.write(&(name.to_string(), ResourceText::from(record))));
     }
     batch
 }
 
-fn items(old: &State, new: &State) -> Batch {
+fn items(coding: &Coding, old: &State, new: &State) -> Batch {
     let key = |id: &tune_core::item::ItemId| {
-        serde_json::to_vec(&(&id.host.0, &id.kind, &id.key.0)).expect("three texts are always JSON")
+        coding.key(&serde_json::to_vec(&(&id.host.0, &id.kind, &id.key.0)).expect("three texts are always JSON"))
     };
     let mut batch = Batch::default();
     for id in old.items.keys().filter(|id| !new.items.contains_key(id)) {
         batch.remove(key(id));
     }
     for (id, record) in new.items.iter().filter(|(id, record)| old.items.get(id) != Some(record)) {
-        batch.insert(key(id), record::seal(&ItemText::from((id, record))));
+        batch.insert(key(id), coding.write(&ItemText::from((id, record))));
     }
     batch
 }
 
-fn runs(added: &[RunRecord]) -> Batch {
+fn runs(coding: &Coding, added: &[RunRecord]) -> Batch {
     let mut batch = Batch::default();
     for run in added {
-        batch.insert(&run.number.to_be_bytes(), record::seal(&RunText::from(run)));
+        batch.insert(&run.number.to_be_bytes(), coding.write(&RunText::from(run)));
     }
     batch
 }
@@ -396,6 +458,12 @@ impl From<Unusable> for Fault {
             Unusable::Damaged(what) => Self::Damaged(format!("{what} is not as it was written")),
             Unusable::Newer(version) => Self::Newer(version),
         }
+    }
+}
+
+impl From<SealError> for Fault {
+    fn from(error: SealError) -> Self {
+        if error == SealError::Damaged { Self::Damaged(error.to_string()) } else { Self::Sealed(error) }
     }
 }
 

@@ -11,16 +11,19 @@ use data_encoding::HEXLOWER;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
-use tune_core::item::{HostId, ItemId};
+use tune_core::item::{HostId, ItemId, Raw};
 use tune_core::journal::Header;
 use tune_core::state::{Record, RunRecord, State};
 
 use super::StoreError;
+use super::folder::StateFolder;
 use super::mirror::{HostText, ItemText, Nonsense, ResourceText, RunText, address};
 use super::rest::RestText;
 
-/// The version of the format that this program writes, and the newest that it reads.
-pub(super) const VERSION: u32 = 1;
+/// The newest version of the format, which has digests of secrets.
+pub(super) const VERSION: u32 = 2;
+/// The version of an export without any, so that whoever reads it can go on doing so.
+const WITHOUT_SECRETS: u32 = 1;
 
 /// How many exports are kept under their serial.
 const GENERATIONS: usize = 5;
@@ -55,6 +58,13 @@ pub struct OpenRun {
 }
 
 impl Export {
+    /// Returns whether it names a secret.
+    pub(crate) fn has_secrets(&self) -> bool {
+        let changes = self.runs.iter().flat_map(|run| run.changes.values());
+        let past = changes.flat_map(|it| [&it.change.before, &it.change.after]);
+        self.state.items.values().flat_map(Record::forms).chain(past).any(Raw::is_secret)
+    }
+
     /// Returns the state as a plan sees it: what an open run has left on the hosts so far is this state's own.
     pub fn seen(&self) -> State {
         let mut state = self.state.clone();
@@ -141,7 +151,7 @@ fn print(document: &Document) -> String {
 }
 
 /// Returns the folder of which this one is a copy, state and all, while that one is still there.
-pub(super) fn copied_from(folder: &Path) -> Option<PathBuf> {
+pub(super) fn copied_from(folder: &StateFolder) -> Option<PathBuf> {
     #[derive(Deserialize)]
     struct Placed {
         folder: PathBuf,
@@ -151,7 +161,7 @@ pub(super) fn copied_from(folder: &Path) -> Option<PathBuf> {
     struct Named {
         lineage: String,
     }
-    let read = |folder: &Path| serde_json::from_slice::<Placed>(&fs::read(current(folder)).ok()?).ok();
+    let read = |place: &Path| serde_json::from_slice::<Placed>(&folder.read(&current(place)).ok()??.content).ok();
     let here = read(folder)?;
     let there = here.folder.join(folder.file_name()?);
     let id = |folder: &Path| fs::metadata(folder).ok().map(|found| (found.dev(), found.ino()));
@@ -164,7 +174,7 @@ pub(super) fn copied_from(folder: &Path) -> Option<PathBuf> {
 pub(crate) fn document(export: &Export) -> Document {
     let content = content(&export.state, &export.runs);
     Document {
-        version: VERSION,
+        version: if export.has_secrets() { VERSION } else { WITHOUT_SECRETS },
         head: Some(digest(&content)),
         open_run: export.open_run.clone(),
         folder: None,
@@ -250,13 +260,13 @@ fn read(content: Content) -> Result<(State, Vec<RunRecord>), Nonsense> {
 }
 
 /// Writes the export, and once more under its serial when a run or a command changed the state.
-pub(super) fn write(folder: &Path, export: &Export) -> Result<(), StoreError> {
+pub(super) fn write(folder: &StateFolder, export: &Export) -> Result<(), StoreError> {
     let here = folder.parent().and_then(Path::to_str).map(str::to_owned);
-    let text = print(&Document { folder: here, ..document(export) });
+    let text = folder.keyring.seal(print(&Document { folder: here, ..document(export) }).into_bytes());
     if export.open_run.is_none() && export.state.serial > 0 {
-        write_atomically(&generation(folder, export.state.serial), text.as_bytes())?;
+        write_atomically(&generation(folder, export.state.serial), &text)?;
     }
-    write_atomically(&current(folder), text.as_bytes())?;
+    write_atomically(&current(folder), &text)?;
     for (_, path) in generations(folder)?.into_iter().rev().skip(GENERATIONS) {
         fs::remove_file(&path).map_err(|source| StoreError::Io { what: "remove", path, source })?;
     }
@@ -264,16 +274,11 @@ pub(super) fn write(folder: &Path, export: &Export) -> Result<(), StoreError> {
 }
 
 /// Reads one export file; `None` if there is none.
-pub(super) fn read_file(path: &Path) -> Result<Option<Export>, StoreError> {
-    match fs::read(path) {
-        Ok(bytes) => {
-            let text = String::from_utf8(bytes)
-                .map_err(|error| StoreError::Damaged { path: path.to_owned(), what: error.utf8_error().to_string() })?;
-            parse_export(path, &text).map(Some)
-        }
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
-        Err(source) => Err(StoreError::Io { what: "read", path: path.to_owned(), source }),
-    }
+pub(super) fn read_file(folder: &StateFolder, path: &Path) -> Result<Option<Export>, StoreError> {
+    let Some(file) = folder.read(path)? else { return Ok(None) };
+    let text = String::from_utf8(file.content)
+        .map_err(|error| StoreError::Damaged { path: path.to_owned(), what: error.utf8_error().to_string() })?;
+    parse_export(path, &text).map(Some)
 }
 
 pub(super) fn current(folder: &Path) -> PathBuf {
@@ -308,7 +313,7 @@ pub(super) fn clear_unfinished(folder: &Path) -> Result<(), StoreError> {
     Ok(())
 }
 
-fn entries(folder: &Path) -> Result<Vec<PathBuf>, StoreError> {
+pub(super) fn entries(folder: &Path) -> Result<Vec<PathBuf>, StoreError> {
     let read = || fs::read_dir(folder)?.map(|entry| Ok(entry?.path())).collect::<std::io::Result<_>>();
     read().map_err(|source| StoreError::Io { what: "read", path: folder.to_owned(), source })
 }

@@ -3,16 +3,13 @@
 //! plan, and cannot guess what a digest stands for.
 
 use std::fmt;
-use std::fs;
-use std::io;
-use std::path::Path;
 
 use data_encoding::HEXLOWER;
 use hmac::{Hmac, Mac as _};
 use sha2::Sha256;
 
 use super::StoreError;
-use super::export::write_atomically;
+use super::folder::StateFolder;
 use crate::clock::random;
 
 /// The file in `.tune`.
@@ -48,7 +45,12 @@ impl Key {
     /// Returns the keyed digest of `bytes`, in hexadecimal: without the key nobody can tell what they are, however few
     /// they could be. The same bytes for another `purpose` have another digest.
     pub fn digest(&self, purpose: &str, bytes: &[u8]) -> String {
-        HEXLOWER.encode(&self.mac(purpose, bytes).finalize().into_bytes())
+        HEXLOWER.encode(&self.derive(purpose, bytes))
+    }
+
+    /// Returns the same as bytes.
+    pub(crate) fn derive(&self, purpose: &str, bytes: &[u8]) -> [u8; 32] {
+        self.mac(purpose, bytes).finalize().into_bytes().into()
     }
 
     /// Returns whether `digest` is the digest of `bytes`, in a time that does not depend on where it differs.
@@ -66,22 +68,25 @@ impl Key {
 }
 
 /// Returns the key in a state's folder; `None` if there is none, or if what is there is no key.
-pub(super) fn read(folder: &Path) -> Result<Option<Key>, StoreError> {
-    let path = folder.join(NAME);
-    match fs::read_to_string(&path) {
-        Ok(text) => Ok(bytes(text.trim_end()).map(Key)),
-        Err(error) if matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::InvalidData) => Ok(None),
-        Err(source) => Err(StoreError::Io { what: "read", path, source }),
+pub(super) fn read(folder: &StateFolder) -> Result<Option<Key>, StoreError> {
+    match folder.read(&folder.join(NAME)) {
+        Err(StoreError::Damaged { .. }) => Ok(None),
+        file => Ok(file?.and_then(|file| bytes(String::from_utf8_lossy(&file.content).trim_end()).map(Key))),
     }
+}
+
+/// Returns whether the key is sealed in another way than it would be now. It is the oldest file of a state.
+pub(super) fn has_other_seal(folder: &StateFolder) -> bool {
+    folder.read(&folder.join(NAME)).is_ok_and(|file| file.is_some_and(|file| file.is_outdated))
 }
 
 /// Makes sure that there is a key; only the holder of the lock may. In the place of a damaged one comes a new one:
 /// nothing is lost but plans that were saved with it, which are refused.
-pub(super) fn ensure(folder: &Path) -> Result<(), StoreError> {
+pub(super) fn ensure(folder: &StateFolder) -> Result<(), StoreError> {
     if read(folder)?.is_some() {
         return Ok(());
     }
-    write_atomically(&folder.join(NAME), format!("{}\n", HEXLOWER.encode(&random::<32>())).as_bytes())
+    folder.write(&folder.join(NAME), format!("{}\n", HEXLOWER.encode(&random::<32>())))
 }
 
 /// Reads 64 digits, in lower case only: one key has one form.
@@ -104,26 +109,29 @@ pub(crate) fn bytes(text: &str) -> Option<[u8; 32]> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::fs;
     use std::os::unix::fs::PermissionsExt as _;
 
     #[test]
     fn a_key_is_made_once_and_only_its_owner_reads_it() {
-        let folder = tempfile::tempdir().unwrap();
-        assert_eq!(read(folder.path()).unwrap(), None);
-        ensure(folder.path()).unwrap();
-        let made = read(folder.path()).unwrap().unwrap();
-        ensure(folder.path()).unwrap();
-        assert_eq!(read(folder.path()).unwrap(), Some(made.clone()));
-        let path = folder.path().join(NAME);
+        let dir = tempfile::tempdir().unwrap();
+        let folder = StateFolder::from(dir.path());
+        folder.create().unwrap();
+        assert_eq!(read(&folder).unwrap(), None);
+        ensure(&folder).unwrap();
+        let made = read(&folder).unwrap().unwrap();
+        ensure(&folder).unwrap();
+        assert_eq!(read(&folder).unwrap(), Some(made.clone()));
+        let path = folder.join(NAME);
         assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o600);
         assert!(!format!("{made:?}").contains(fs::read_to_string(&path).unwrap().trim_end()));
         for damaged in ["", "0", &"0".repeat(63), &"G".repeat(64), "\u{e9}"] {
             fs::write(&path, damaged).unwrap();
-            assert_eq!(read(folder.path()).unwrap(), None, "{damaged}");
+            assert_eq!(read(&folder).unwrap(), None, "{damaged}");
         }
         fs::write(&path, [0xff; 64]).unwrap();
-        ensure(folder.path()).unwrap();
-        assert!(read(folder.path()).unwrap().is_some_and(|key| key != made));
+        ensure(&folder).unwrap();
+        assert!(read(&folder).unwrap().is_some_and(|key| key != made));
     }
 
     #[test]

@@ -1,8 +1,6 @@
 //! The state in `.tune/` beside the configuration: a database, and the plain exports from which it can be rebuilt.
 
-use std::fs::{self, DirBuilder, File};
-use std::io;
-use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt as _};
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -10,24 +8,27 @@ use tune_core::journal::Event;
 use tune_core::state::{RunRecord, State};
 
 use super::database::{self, Content, Database};
+use super::folder::StateFolder;
 use super::key::{self, Key};
 use super::lock::{self, Lock};
 use super::mend::{self, Copies};
-use super::{Committed, Store, StoreError, export};
+use super::{Committed, Store, StoreError, export, rewrite};
+use crate::vault::Vault;
 
 pub use super::export::{Export, OpenRun, parse_export, print_export, schema};
 pub use super::lock::Holder;
 
-/// The folder beside the configuration.
-const FOLDER: &str = ".tune";
-
 /// Sequence numbers that one opening of the store may give.
 const PER_OPENING: u64 = 1_000_000;
+
+/// What is said of a state that held secrets.
+const CLEANED: &str = "The state held secrets in the clear. It is cleaned, and the originals can still be restored. Backups, \
+                       saved plans, recordings, comments and logs from before may still show them, so change those secrets.";
 
 /// The state in `.tune/`, locked by this process.
 #[derive(Debug)]
 pub struct LocalStore {
-    folder: PathBuf,
+    folder: StateFolder,
     database: Database,
     content: Content,
     next_sequence: u64,
@@ -37,16 +38,14 @@ pub struct LocalStore {
 }
 
 impl LocalStore {
-    /// Opens the store in `dir` (the configuration's folder; the state is in `.tune` below it), creates it where there
-    /// is none, and holds its lock. Waits for another holder as long as `wait`. A damaged database is mended or rebuilt
-    /// from the export, and [`LocalStore::warnings`] says so.
-    pub fn open(dir: &Path, holder: &Holder, wait: Duration) -> Result<Self, StoreError> {
-        let folder = create(dir)?;
-        let lock = Lock::take(&folder, holder, wait)?;
-        export::clear_unfinished(&folder)?;
-        key::ensure(&folder)?;
+    /// Opens the store, creates it where there is none, and holds its lock. Waits for another holder as long as `wait`. A
+    /// damaged database is mended or rebuilt from the export, and [`LocalStore::warnings`] says so.
+    pub fn open(folder: impl Into<StateFolder>, holder: &Holder, wait: Duration) -> Result<Self, StoreError> {
+        let folder = folder.into();
+        let lock = enter(&folder, holder, wait)?;
         let mut warnings = Vec::new();
         let copies = Copies::find(&folder, &mut warnings)?;
+        key::ensure(&folder)?;
         let mut mended = mend::open(&folder, &copies, &mut warnings)?;
         let openings = mended.database.count_opening().map_err(|fault| fault.at(&folder))?;
         let mut store = Self {
@@ -63,6 +62,37 @@ impl LocalStore {
             store.export()?;
         }
         Ok(store)
+    }
+
+    /// Returns the store without any secret in the clear, and sealed as the user's key says. The vault makes its digests with
+    /// the key of this state from now on.
+    pub fn guarded(mut self, vault: &Vault) -> Result<Self, StoreError> {
+        let Content { state, runs, events } = &mut self.content;
+        introduce(&self.folder, vault, state)?;
+        let was_clear = vault.clean(state, runs) | vault.clean_journal(events);
+        let changes = was_clear || self.database.has_other_seal || key::has_other_seal(&self.folder);
+        if was_clear {
+            rewrite::keep_originals(&self.folder, vault, &self.content)?;
+            self.warnings.push(CLEANED.to_owned());
+        }
+        if changes {
+            rewrite::files(&self.folder, vault)?;
+            self.content.state.serial += 1;
+        }
+        if changes || self.database.may_keep_secrets {
+            self.database = rewrite::database(&self.folder, self.database, &self.content)?;
+            self.export()?;
+        }
+        Ok(self)
+    }
+
+    /// Lets go of the secret originals that were taken out of the state, as far as their ledgers were seen to hold them.
+    pub fn release_originals(&self, vault: &Vault) -> Result<(), StoreError> {
+        if rewrite::has_originals(&self.folder) {
+            rewrite::keep_originals(&self.folder, vault, &self.content)
+        } else {
+            Ok(())
+        }
     }
 
     /// Returns what had to be mended when it was opened, as whole sentences.
@@ -147,10 +177,10 @@ impl Store for LocalStore {
 }
 
 /// Returns the last export, without a lock and without creating anything; `None` if there is no state yet.
-pub fn read_export(dir: &Path) -> Result<Option<Export>, StoreError> {
-    let folder = dir.join(FOLDER);
+pub fn read_export(folder: impl Into<StateFolder>) -> Result<Option<Export>, StoreError> {
+    let folder = folder.into();
     let path = export::current(&folder);
-    match export::read_file(&path)? {
+    match export::read_file(&folder, &path)? {
         None if database::place(&folder).exists() => {
             let what = "the export is missing beside the database; `tune state export` writes it again".to_owned();
             Err(StoreError::Damaged { path, what })
@@ -159,33 +189,46 @@ pub fn read_export(dir: &Path) -> Result<Option<Export>, StoreError> {
     }
 }
 
-/// Returns the folder of which `dir` is a copy, with its state, while that one is still there.
-pub fn copied_from(dir: &Path) -> Option<PathBuf> {
-    export::copied_from(&dir.join(FOLDER))
+/// Tells a vault what the folder has for it: the key of the state, and originals that no ledger may hold.
+pub fn introduce(folder: &StateFolder, vault: &Vault, state: &State) -> Result<(), StoreError> {
+    if let Some(key) = key::read(folder)? {
+        vault.use_key(key, state);
+        rewrite::read_originals(folder, vault);
+    }
+    Ok(())
+}
+
+/// Returns the folder of the configuration of which this one is a copy, with its state, while that one is still there.
+pub fn copied_from(folder: impl Into<StateFolder>) -> Option<PathBuf> {
+    export::copied_from(&folder.into())
 }
 
 /// Puts the state that came with a copy of another folder aside, so that a new one begins.
 pub fn set_copy_aside(dir: &Path) -> Result<(), StoreError> {
-    let (folder, aside) = (dir.join(FOLDER), dir.join(".tune.copied"));
+    let (folder, aside) = (StateFolder::from(dir), dir.join(".tune.copied"));
     let rename = |from: &Path, to: &Path| {
         fs::rename(from, to).map_err(|source| StoreError::Io { what: "set aside", path: from.to_owned(), source })
     };
     rename(&folder, &aside)?;
-    create(dir)?;
+    folder.create()?;
     rename(&aside, &folder.join("copied"))
 }
 
-/// Returns the key of the state in `dir`, without a lock and without creating anything; `None` if there is none.
-pub fn read_key(dir: &Path) -> Result<Option<Key>, StoreError> {
-    key::read(&dir.join(FOLDER))
+/// Returns the key of the state, without a lock and without creating anything; `None` if there is none.
+pub fn read_key(folder: impl Into<StateFolder>) -> Result<Option<Key>, StoreError> {
+    key::read(&folder.into())
 }
 
-/// Replaces everything in the store of `dir` by an export, whatever shape the database is in. Only a run that is open
+/// Replaces everything in the store by an export, whatever shape the database is in. Only a run that is open
 /// in it forbids that. Returns what has to be said about it, as whole sentences.
-pub fn import(dir: &Path, holder: &Holder, wait: Duration, export: &Export) -> Result<Vec<String>, StoreError> {
-    let folder = create(dir)?;
-    let _lock = Lock::take(&folder, holder, wait)?;
-    export::clear_unfinished(&folder)?;
+pub fn import(
+    folder: impl Into<StateFolder>,
+    holder: &Holder,
+    wait: Duration,
+    export: &Export,
+) -> Result<Vec<String>, StoreError> {
+    let folder = folder.into();
+    let _lock = enter(&folder, holder, wait)?;
     key::ensure(&folder)?;
     let mut warnings = Vec::new();
     let mut content = Content { state: export.state.clone(), runs: export.runs.clone(), events: Vec::new() };
@@ -205,23 +248,14 @@ pub fn import(dir: &Path, holder: &Holder, wait: Duration, export: &Export) -> R
 
 /// Removes the record that a dead holder left, and refuses while the holder lives. Returns the one that was removed.
 pub fn unlock(dir: &Path) -> Result<Option<Holder>, StoreError> {
-    lock::unlock(&dir.join(FOLDER))
+    lock::unlock(&StateFolder::from(dir))
 }
 
-/// Makes sure of the folder, which nobody else may read: it holds what was on the hosts.
-fn create(dir: &Path) -> Result<PathBuf, StoreError> {
-    let folder = dir.join(FOLDER);
-    let create = || {
-        match DirBuilder::new().mode(0o700).create(&folder) {
-            Ok(()) => File::open(dir)?.sync_all()?,
-            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
-            Err(error) => return Err(error),
-        }
-        if fs::metadata(&folder)?.permissions().mode() & 0o077 != 0 {
-            fs::set_permissions(&folder, fs::Permissions::from_mode(0o700))?;
-        }
-        Ok(())
-    };
-    create().map_err(|source| StoreError::Io { what: "create", path: folder.clone(), source })?;
-    Ok(folder)
+/// Makes sure of the folder, takes its lock, and clears away what a killed process left.
+fn enter(folder: &StateFolder, holder: &Holder, wait: Duration) -> Result<Lock, StoreError> {
+    folder.create()?;
+    let lock = Lock::take(folder, holder, wait)?;
+    export::clear_unfinished(folder)?;
+    rewrite::finish(folder)?;
+    Ok(lock)
 }

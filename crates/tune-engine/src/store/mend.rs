@@ -9,6 +9,7 @@ use tune_core::state::{RunRecord, RunResult, State};
 
 use super::database::{self, Content, Database, Fault};
 use super::export::{self, Export, OpenRun, head};
+use super::folder::StateFolder;
 use super::{StoreError, record};
 
 /// The exports that are there.
@@ -40,11 +41,11 @@ pub(super) struct Seen {
 
 impl Copies {
     /// Finds the exports in a folder. Damaged ones are named and passed over; newer ones are refused.
-    pub(super) fn find(folder: &Path, warnings: &mut Vec<String>) -> Result<Self, StoreError> {
-        let current = whole(&export::current(folder), warnings)?;
+    pub(super) fn find(folder: &StateFolder, warnings: &mut Vec<String>) -> Result<Self, StoreError> {
+        let current = whole(folder, &export::current(folder), warnings)?;
         let mut kept = None;
         for (_, path) in export::generations(folder)?.into_iter().rev() {
-            if let Some(export) = whole(&path, warnings)? {
+            if let Some(export) = whole(folder, &path, warnings)? {
                 kept = Some((path, export));
                 break;
             }
@@ -61,8 +62,8 @@ impl Copies {
     }
 }
 
-fn whole(path: &Path, warnings: &mut Vec<String>) -> Result<Option<Export>, StoreError> {
-    match export::read_file(path) {
+fn whole(folder: &StateFolder, path: &Path, warnings: &mut Vec<String>) -> Result<Option<Export>, StoreError> {
+    match export::read_file(folder, path) {
         Err(StoreError::Damaged { path, what }) => {
             warnings.push(format!("`{}` is damaged ({what}) and was not used.", path.display()));
             Ok(None)
@@ -72,7 +73,7 @@ fn whole(path: &Path, warnings: &mut Vec<String>) -> Result<Option<Export>, Stor
 }
 
 /// Opens the database, mends or rebuilds it where it is damaged, and compares it with the exports.
-pub(super) fn open(folder: &Path, copies: &Copies, warnings: &mut Vec<String>) -> Result<Mended, StoreError> {
+pub(super) fn open(folder: &StateFolder, copies: &Copies, warnings: &mut Vec<String>) -> Result<Mended, StoreError> {
     let (database, content) = open_database(folder, copies, warnings)?;
     let Some(content) = content else {
         return match copies.newest(None) {
@@ -97,13 +98,13 @@ pub(super) fn open(folder: &Path, copies: &Copies, warnings: &mut Vec<String>) -
 }
 
 fn open_database(
-    folder: &Path,
+    folder: &StateFolder,
     copies: &Copies,
     warnings: &mut Vec<String>,
 ) -> Result<(Database, Option<Content>), StoreError> {
     let what = match Database::open(folder) {
         Ok(opened) => return Ok(opened),
-        Err(fault @ Fault::Newer(_)) => return Err(fault.at(folder)),
+        Err(fault @ (Fault::Newer(_) | Fault::Sealed(_))) => return Err(fault.at(folder)),
         Err(Fault::Io(error)) if !is_damage(&error) => return Err(Fault::Io(error).at(folder)),
         Err(Fault::Io(error)) => error.to_string(),
         Err(Fault::Damaged(what)) => what,
@@ -143,7 +144,7 @@ fn is_damage(error: &io::Error) -> bool {
 }
 
 fn compare(
-    folder: &Path,
+    folder: &StateFolder,
     database: Database,
     content: Content,
     copies: &Copies,
@@ -205,7 +206,12 @@ fn put_back(copies: &Copies, place: &Path, have: u64) -> StoreError {
     StoreError::Older { path: place.to_owned(), have, seen, newest: path }
 }
 
-fn rebuild(folder: &Path, database: Database, copy: &Export, warnings: &mut Vec<String>) -> Result<Mended, StoreError> {
+fn rebuild(
+    folder: &StateFolder,
+    database: Database,
+    copy: &Export,
+    warnings: &mut Vec<String>,
+) -> Result<Mended, StoreError> {
     drop(database);
     let content = Content { state: copy.state.clone(), runs: copy.runs.clone(), events: Vec::new() };
     let lost = copy.open_run.clone().filter(|run| run.number > copy.state.last_run);
@@ -217,7 +223,7 @@ fn rebuild(folder: &Path, database: Database, copy: &Export, warnings: &mut Vec<
 }
 
 /// Puts a new database with this content in the place of whatever is there.
-pub(super) fn fresh(folder: &Path, content: &Content) -> Result<Database, StoreError> {
+pub(super) fn fresh(folder: &StateFolder, content: &Content) -> Result<Database, StoreError> {
     database::remove(folder)?;
     let (mut database, _) = Database::open(folder).map_err(|fault| fault.at(folder))?;
     database.replace(&State::default(), &content.state, &content.runs, 0).map_err(|fault| fault.at(folder))?;
@@ -225,7 +231,7 @@ pub(super) fn fresh(folder: &Path, content: &Content) -> Result<Database, StoreE
 }
 
 /// Returns the latest that is known of a state, in whatever copy; refuses while a run is open.
-pub(super) fn last_seen(folder: &Path, lineage: &str) -> Result<Option<Seen>, StoreError> {
+pub(super) fn last_seen(folder: &StateFolder, lineage: &str) -> Result<Option<Seen>, StoreError> {
     let mut seen: Option<Seen> = None;
     let mut take = |state: &State| {
         if state.lineage == lineage {
@@ -242,7 +248,7 @@ pub(super) fn last_seen(folder: &Path, lineage: &str) -> Result<Option<Seen>, St
                 }
                 take(&content.state);
             }
-            Err(fault @ Fault::Newer(_)) => return Err(fault.at(folder)),
+            Err(fault @ (Fault::Newer(_) | Fault::Sealed(_))) => return Err(fault.at(folder)),
             // A damaged database is what an import is for.
             Ok((_, None)) | Err(_) => {}
         }
@@ -282,11 +288,12 @@ pub(super) fn lost_journal(lost: &OpenRun) -> String {
 
 impl Fault {
     /// Returns the fault as an error about the database in a folder.
-    pub(super) fn at(self, folder: &Path) -> StoreError {
+    pub(super) fn at(self, folder: &StateFolder) -> StoreError {
         let path = database::place(folder);
         match self {
             Self::Damaged(what) => StoreError::Damaged { path, what },
             Self::Newer(found) => StoreError::Newer { path, found: found.into(), known: record::VERSION.into() },
+            Self::Sealed(why) => StoreError::Sealed { path, why },
             Self::Io(source) => StoreError::Io { what: "use the database", path, source },
         }
     }

@@ -29,6 +29,8 @@ pub(crate) enum RawText {
     Text(String),
     /// A regular file.
     File(FileText),
+    /// A secret, by its digest with the key of the state.
+    Secret(String),
 }
 
 /// A regular file.
@@ -288,6 +290,7 @@ impl From<&Raw> for RawText {
     fn from(raw: &Raw) -> Self {
         match raw {
             Raw::Absent => Self::Absent,
+            Raw::Secret(digest) => Self::Secret(digest.clone()),
             Raw::Text(text) => Self::Text(text.clone()),
             Raw::File(file) => Self::File(FileText {
                 content: match std::str::from_utf8(&file.content) {
@@ -308,6 +311,7 @@ impl TryFrom<RawText> for Raw {
     fn try_from(text: RawText) -> Result<Self, Nonsense> {
         Ok(match text {
             RawText::Absent => Self::Absent,
+            RawText::Secret(digest) => Self::Secret(digest),
             RawText::Text(text) => Self::Text(text),
             RawText::File(FileText { content, mode, uid, gid }) => {
                 let content = match content {

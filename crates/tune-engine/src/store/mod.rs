@@ -4,6 +4,7 @@
 mod database;
 mod events;
 pub(crate) mod export;
+mod folder;
 pub(crate) mod key;
 pub mod local;
 mod lock;
@@ -11,6 +12,7 @@ mod mend;
 pub(crate) mod mirror;
 mod record;
 mod rest;
+mod rewrite;
 
 use std::fmt::Debug;
 use std::path::PathBuf;
@@ -18,6 +20,9 @@ use std::path::PathBuf;
 use tune_core::journal::Event;
 use tune_core::state::{RunRecord, State};
 
+use crate::keyring::SealError;
+
+pub use folder::StateFolder;
 pub use key::Key;
 pub use local::{Holder, LocalStore};
 
@@ -96,6 +101,14 @@ pub enum StoreError {
         path: PathBuf,
         /// What is wrong, without a full stop.
         what: String,
+    },
+    /// No key that is given opens it.
+    #[error("cannot open `{path}`: {why}", path = path.display())]
+    Sealed {
+        /// The file or folder.
+        path: PathBuf,
+        /// What is wrong with the key.
+        why: SealError,
     },
     /// A run is open, so the state cannot be replaced.
     #[error("run {number} is still open")]

@@ -310,7 +310,7 @@ fn a_newer_export_is_refused_with_both_versions() {
     let path = dir.path().join(".tune/state.json");
     fs::write(&path, "{ \"version\": 7, \"shape\": \"unheard of\" }").unwrap();
     for refused in [local::read_export(dir.path()).unwrap_err(), open(dir.path()).unwrap_err()] {
-        assert!(matches!(refused, StoreError::Newer { found: 7, known: 1, .. }), "{refused}");
+        assert!(matches!(refused, StoreError::Newer { found: 7, known: 2, .. }), "{refused}");
     }
 }
 

@@ -47,6 +47,7 @@ fn example() -> Recording {
         entries: Entries::from_iter([(
             ("sysctl".to_owned(), ItemKey::from("vm.swappiness")),
             LedgerEntry {
+                is_secret: false,
                 address: "sysctl.a".to_owned(),
                 original: Some(Raw::Text("60".to_owned())),
                 ours: vec![Raw::Text("10".to_owned())],
@@ -58,6 +59,7 @@ fn example() -> Recording {
         )]),
     };
     let facts = Facts {
+        to_seal: [].into(),
         machine_id: Some("machine".to_owned()),
         boot_id: Some("boot".to_owned()),
         host_keys: BTreeSet::from(["SHA256:abc".to_owned()]),
@@ -131,7 +133,7 @@ fn the_schema_is_current() {
 #[test]
 fn what_is_no_recording_is_refused() {
     let said = |text: &str| parse(Path::new("r.json"), text, KNOWN).unwrap_err().to_string();
-    assert!(said("{\"version\": 2}").contains("version 2 of its format"));
+    assert!(said("{\"version\": 3}").contains("version 3 of its format"));
     for text in ["", "{", "[]", "{}", "{\"version\": \"1\"}", "{\"version\": 1, \"hosts\": []}"] {
         assert!(said(text).starts_with("`r.json` is damaged: "), "{text}: {}", said(text));
     }

@@ -93,8 +93,14 @@ impl Bench {
             ("x".to_owned(), Value::from(value)),
         ]);
         let lifecycle = Lifecycle::default();
-        let resource =
-            Resource { address: address.clone(), attributes, provider: None, depends_on: BTreeSet::new(), lifecycle };
+        let resource = Resource {
+            sensitive: [].into(),
+            address: address.clone(),
+            attributes,
+            provider: None,
+            depends_on: BTreeSet::new(),
+            lifecycle,
+        };
         self.resources.insert(address, resource);
         self
     }

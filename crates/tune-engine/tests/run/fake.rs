@@ -91,6 +91,7 @@ pub(crate) fn setting(name: &str, on: &str, settings: &[(&str, &str)]) -> Resour
         ]),
         depends_on: BTreeSet::new(),
         lifecycle: Lifecycle::default(),
+        sensitive: [].into(),
     }
 }
 

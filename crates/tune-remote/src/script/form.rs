@@ -40,6 +40,7 @@ impl Contents {
 pub(crate) fn form(target: &Target, raw: &Raw, contents: &mut Contents) -> String {
     match raw {
         Raw::Absent => "absent".to_owned(),
+        Raw::Secret(_) => "unknown".to_owned(),
         Raw::Text(text) => quote(&match Half::of(raw).filter(|_| matches!(target, Target::Either { .. })) {
             Some(Half { name, value }) => format!("half {name} {value}"),
             None => format!("text {text}"),
@@ -85,6 +86,7 @@ pub(crate) fn impossible(target: &Target, raw: &Raw) -> Option<&'static str> {
     match (target, raw) {
         (_, Raw::Absent) | (Target::File { .. }, Raw::File(_)) => None,
         (Target::File { .. }, Raw::Text(_)) => Some("a file cannot hold the form of a value"),
+        (_, Raw::Secret(_)) => Some("a digest cannot be written in the place of a secret"),
         (_, Raw::File(_)) => Some("a value cannot hold the form of a file"),
         (_, Raw::Text(text)) if text.contains(['\0', '\n']) => Some("a value is one line of text"),
         (Target::Either { first, second }, Raw::Text(_)) => {

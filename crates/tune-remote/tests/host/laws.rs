@@ -60,7 +60,7 @@ fn prepare(ground: &Ground, changes: &Changes) {
                 ground.write("/proc/sys/vm/bytes", format!("{bytes}\n"));
             }
             Raw::File(file) => ground.put_file(path, file),
-            Raw::Absent => {}
+            Raw::Absent | Raw::Secret(_) => {}
         }
     }
 }

@@ -39,6 +39,10 @@ pub(crate) fn problems(config: &Config, mode: Mode) -> Vec<String> {
             problems.push("WatchdogTimerConfig: watchdog timeout: minimum value is 10s".to_owned());
         }
     }
+    for (kind, field) in [("VLANConfig", "vlanID"), ("VLANConfig", "parent"), ("UserVolumeConfig", "provisioning")] {
+        let lacking = config.documents().filter(|document| document.kind == kind && document.at(&[field]).is_none());
+        problems.extend(lacking.map(|_| format!("{kind}: {field} must be specified")));
+    }
     if config.release == Release::V14 {
         problems.extend(config.documents().filter_map(|document| conflict(config, document)));
         problems.extend(misplaced(config));

@@ -301,12 +301,13 @@ fn foreign(raw: &Raw) -> Raw {
             file.content.extend_from_slice(b"# by hand\n");
             Raw::File(file)
         }
-        Raw::Absent => Raw::File(tune_core::item::FileState::public("# by hand\n")),
+        Raw::Absent | Raw::Secret(_) => Raw::File(tune_core::item::FileState::public("# by hand\n")),
     }
 }
 
 fn facts(name: &str, machine: &Machine) -> Facts {
     Facts {
+        to_seal: [].into(),
         waits_for_boot: Vec::new(),
         machine_id: Some(machine.machine_id.clone()),
         boot_id: Some(machine.boot_id()),

@@ -263,5 +263,6 @@ fn resource<const N: usize>(address: Address, attributes: [(&str, Value); N]) ->
         provider: None,
         depends_on: BTreeSet::new(),
         lifecycle: Lifecycle::default(),
+        sensitive: [].into(),
     }
 }

@@ -389,7 +389,7 @@ fn wanted_spot(item: &ItemPlan, place: &(String, &'static str, String), before: 
     let used = match &raw {
         Raw::Text(text) => Some(text.clone()),
         Raw::File(_) => param::value_of(&raw),
-        Raw::Absent => Some("old".to_owned()),
+        Raw::Absent | Raw::Secret(_) => Some("old".to_owned()),
     };
     let used = used.filter(|_| place.2 != "live.a");
     Spot { raw, used }

@@ -33,7 +33,7 @@ pub(crate) struct Check {
 
 impl Check {
     pub(crate) fn run(&self, global: &Global) -> Result<Exit, Failure> {
-        let session = session::begin(global);
+        let session = session::begin(global)?;
         let progress = Progress::on(Stream::Error);
         let checked = session::block_on(async {
             let result = async {

@@ -8,7 +8,6 @@ use crate::args::Global;
 use crate::exit::{Exit, Failure};
 use crate::kinds;
 use crate::paint;
-use crate::project;
 use crate::render::diagnostic::Notice;
 use crate::render::{columns, past, plan};
 use crate::session;
@@ -23,7 +22,7 @@ pub(crate) struct History {
 
 impl History {
     pub(crate) fn run(&self, global: &Global) -> Result<Exit, Failure> {
-        let export = session::read_export(project::folder(global)?.path())?;
+        let export = session::read_export(global)?;
         if let Some(number) = self.run {
             let Some(run) = export.runs.iter().find(|run| run.number == number) else {
                 let notice = Notice::error(format!("there is no run {number}"));

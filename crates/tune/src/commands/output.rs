@@ -6,8 +6,8 @@ use serde_json::Value as Json;
 use crate::args::Global;
 use crate::exit::{Exit, Failure};
 use crate::outputs;
-use crate::project;
 use crate::render::diagnostic::Notice;
+use crate::secrets::Secrets;
 use crate::terminal;
 
 /// Prints the outputs of the last apply. Reaches no host.
@@ -29,7 +29,7 @@ pub(crate) struct Output {
 
 impl Output {
     pub(crate) fn run(&self, global: &Global) -> Result<Exit, Failure> {
-        let kept = outputs::read(project::folder(global)?.path())?;
+        let kept = outputs::read(&Secrets::of(global)?.state)?;
         let Some(name) = &self.name else {
             let text = if self.json {
                 serde_json::to_string_pretty(&kept).map_err(std::io::Error::from)? + "\n"

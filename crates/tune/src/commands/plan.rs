@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use tune_core::plan::{Operation, Plan as Planned};
-use tune_engine::Recording;
 use tune_engine::saved_plan::Shown;
 use tune_engine::store::local::Export;
+use tune_engine::{Recording, StateFolder};
 
 use crate::args::{Global, SelectionOptions, VariableOptions};
 use crate::comment::{self, Announcement, Writer};
@@ -19,6 +19,7 @@ use crate::render::markdown::{self, Comment};
 use crate::render::{diagnostic, json, plan, reach};
 use crate::saved::{self, Destination};
 use crate::scope;
+use crate::secrets::Secrets;
 use crate::session;
 use crate::terminal::{self, Stream};
 
@@ -121,12 +122,12 @@ pub(crate) fn show(
 ) -> Result<Planned, Failure> {
     let need = if *operation == Operation::Apply { Need::Values } else { Need::Record };
     let typed = session::selection(selection);
-    let session = session::begin_with(global, kept.record.is_some());
+    let session = session::begin_with(global, kept.record.is_some())?;
     let progress = Progress::on(Stream::Error);
     let found = session::block_on(async {
         let result = async {
             let project = project::load(&session, global, variables, need, &progress).await?;
-            let export = session::read_own_export(&project)?;
+            let export = session::read_own_export(&project, global)?;
             if let (Some(_), Some(run)) = (&kept.out, &export.open_run) {
                 return Err(saved::refuse_open_run(run));
             }
@@ -146,7 +147,7 @@ pub(crate) fn show(
         Ok(found) => found,
         Err(failure) => return Err(comment::failed(kept.comment.as_ref(), global, "the plan failed", failure)),
     };
-    let (shown, last) = text(&planned, &project, &export, form)?;
+    let (shown, last) = text(&planned, &project, (&Secrets::of(global)?.state, &export), form)?;
     terminal::print(&shown)?;
     let notices = reach::notices(&planned, planned.failures(), &project.configuration);
     terminal::complain(&diagnostic::after_plan(&notices, terminal::width()));
@@ -172,7 +173,9 @@ pub(crate) fn show(
         if form == Form::Text { terminal::print(&said)? } else { terminal::complain(&said) }
     }
     if let (Some(path), Some(recorder)) = (kept.record, &session.recorder) {
-        record(&global.chdir.join(path), &recorder.recording(export, session::boot_id()))?;
+        let mut recording = recorder.recording(export, session::boot_id());
+        Secrets::of(global)?.vault.clean_recording(&mut recording);
+        record(&global.chdir.join(path), &recording)?;
     }
     written?;
     Ok(planned)
@@ -186,9 +189,14 @@ fn record(path: &Path, recording: &Recording) -> Result<(), Failure> {
 }
 
 /// Returns the plan, and what is to be said after everything else.
-fn text(planned: &Planned, project: &Project, export: &Export, form: Form) -> Result<(String, String), Failure> {
+fn text(
+    planned: &Planned,
+    project: &Project,
+    (state, export): (&StateFolder, &Export),
+    form: Form,
+) -> Result<(String, String), Failure> {
     let context = project.context(planned, &export.state, &export.runs);
-    let before = if planned.operation == Operation::Apply { outputs::seen(&project.path) } else { Outputs::new() };
+    let before = if planned.operation == Operation::Apply { outputs::seen(state) } else { Outputs::new() };
     let none = BTreeMap::new();
     let wanted = if planned.operation == Operation::Apply { &project.configuration.outputs } else { &none };
     let whole = match form {

@@ -7,7 +7,7 @@ use tune_config::Configuration;
 use tune_core::journal::Event;
 use tune_core::plan::{Operation, Plan, Selection};
 use tune_engine::outage::Outage;
-use tune_engine::{Clock as _, Conduct, Engine, Report, Stop, Store, SystemClock, Urgency};
+use tune_engine::{Clock as _, Conduct, Engine, Report, StateFolder, Stop, Store, SystemClock, Urgency};
 
 use crate::args::{Global, VariableOptions};
 use crate::comment::{Announcement, Writer};
@@ -22,6 +22,7 @@ use crate::render::report::{Ended, Words};
 use crate::render::{output, plan, reach, report, undone};
 use crate::saved::Saved;
 use crate::scope;
+use crate::secrets::Secrets;
 use crate::session;
 use crate::signals::Signals;
 use crate::terminal::{self, Stream};
@@ -66,7 +67,7 @@ pub(crate) fn carry_out(
     need: Need,
     order: &Order,
 ) -> Result<Exit, Failure> {
-    let session = session::begin(global);
+    let session = session::begin(global)?;
     session::block_on(async {
         let mut said = None;
         let result = async {
@@ -77,7 +78,12 @@ pub(crate) fn carry_out(
             let mut store = session::open_own_store(&project, &order.command, global)?;
             let again = scope::again(&order.words.again, global, variables, order, &project);
             let typed = Typed { words: Words { again, ..order.words.clone() }, tune: scope::tune(global) };
-            go(&session.engine, &project, &mut store, order, &typed, &mut said).await
+            let exit = go(&session.engine, &project, &mut store, order, &typed, &mut said).await;
+            if matches!(exit, Ok(Exit::Done)) {
+                keep_outputs(&Secrets::of(global)?.state, &project, order);
+            }
+            session::close_store(&store, global)?;
+            exit
         };
         let result = result.await;
         session::close(&session.engine).await;
@@ -181,13 +187,18 @@ async fn go(
     }
     if order.operation == Operation::Apply && exit == Exit::Done {
         terminal::print(&outputs(&project.configuration))?;
-        crate::outputs::keep(&project.path, &project.configuration.outputs);
-    }
-    let is_whole = order.selection.target.is_empty() && order.selection.exclude.is_empty();
-    if order.operation == Operation::Destroy && exit == Exit::Done && is_whole {
-        crate::outputs::keep(&project.path, &BTreeMap::new());
     }
     Ok(exit)
+}
+
+/// Keeps the outputs of an apply that is done. After a whole destroy there are none.
+fn keep_outputs(state: &StateFolder, project: &Project, order: &Order) {
+    let is_whole = order.selection.target.is_empty() && order.selection.exclude.is_empty();
+    match order.operation {
+        Operation::Apply => crate::outputs::keep(state, &project.configuration.outputs),
+        Operation::Destroy if is_whole => crate::outputs::keep(state, &BTreeMap::new()),
+        _ => {}
+    }
 }
 
 /// Looks at what is down after a run, unless somebody is in a hurry.

@@ -11,7 +11,6 @@ use super::plan::{self, Form, Kept};
 use crate::args::{Global, SelectionOptions, VariableOptions};
 use crate::exit::{Exit, Failure};
 use crate::kinds;
-use crate::project;
 use crate::render::recorded;
 use crate::saved;
 use crate::session;
@@ -48,7 +47,7 @@ impl Show {
             plan::show(global, &self.variables, &all, &Operation::Apply, Form::Markdown, &Kept::default())?;
             return Ok(Exit::Done);
         }
-        let export = session::read_export(project::folder(global)?.path())?;
+        let export = session::read_export(global)?;
         let text = if self.json {
             local::print_export(&export)
         } else {

@@ -11,7 +11,7 @@ use tune_core::resource::Transport;
 use tune_core::state::State as Recorded;
 use tune_engine::store::Holder;
 use tune_engine::store::local::{self, Export};
-use tune_engine::{Clock as _, EngineError, Store as _, SystemClock};
+use tune_engine::{Clock as _, EngineError, Store as _, StoreError, SystemClock};
 
 use crate::args::{Global, VariableOptions};
 use crate::exit::{Exit, Failure};
@@ -20,6 +20,7 @@ use crate::progress::Progress;
 use crate::project::{self, Need};
 use crate::render::diagnostic::{self, Notice};
 use crate::render::{originals, reason, recorded};
+use crate::secrets::Secrets;
 use crate::session;
 use crate::terminal::{self, Stream};
 
@@ -96,14 +97,13 @@ impl State {
 }
 
 fn init(global: &Global) -> Result<Exit, Failure> {
-    let folder = project::folder(global)?;
-    drop(session::open_store(folder.path(), "state init", global)?);
+    drop(session::open_store("state init", global)?);
     terminal::print("The state is there, with its key. Plans can be saved with `tune plan -out=FILE`.\n")?;
     Ok(Exit::Done)
 }
 
 fn list(global: &Global) -> Result<Exit, Failure> {
-    let export = session::read_export(project::folder(global)?.path())?;
+    let export = session::read_export(global)?;
     let mut lines = String::new();
     for address in export.state.resources.keys() {
         lines.push_str(&address.to_string());
@@ -114,14 +114,14 @@ fn list(global: &Global) -> Result<Exit, Failure> {
 }
 
 fn export(global: &Global) -> Result<Exit, Failure> {
-    let export = session::read_export(project::folder(global)?.path())?;
+    let export = session::read_export(global)?;
     terminal::print(&local::print_export(&export))?;
     Ok(Exit::Done)
 }
 
 impl Show {
     fn run(&self, global: &Global) -> Result<Exit, Failure> {
-        let mut state = session::read_export(project::folder(global)?.path())?.state;
+        let mut state = session::read_export(global)?.state;
         let chosen: BTreeSet<Address> = chosen(&state, &self.addresses)?.into_iter().collect();
         state.items.retain(|_, record| chosen.contains(&record.owner));
         terminal::print(&recorded::text(&state, &kinds::all(), terminal::width()))?;
@@ -131,38 +131,42 @@ impl Show {
 
 impl Import {
     fn run(&self, global: &Global) -> Result<Exit, Failure> {
-        let (path, export) = match &self.file {
+        let export = match &self.file {
             Some(file) => {
-                let text = fs::read_to_string(file).map_err(|error| {
+                let bytes = fs::read(file).map_err(|error| {
                     let message = format!("cannot read `{}`", file.display());
                     Failure::new(Notice { causes: vec![error.kind().to_string()], ..Notice::error(message) })
                 })?;
-                (project::folder(global)?.path().to_owned(), local::parse_export(file, &text)?)
+                let opened = Secrets::of(global)?.keyring.open(bytes);
+                let opened = opened.map_err(|why| StoreError::Sealed { path: file.clone(), why })?;
+                local::parse_export(file, &String::from_utf8_lossy(&opened.content))?
             }
             None => self.rebuild(global)?,
         };
         let holder = Holder::this_process("state import", SystemClock.now());
-        let warnings = local::import(&path, &holder, global.lock_timeout, &export)?;
+        let warnings = local::import(Secrets::of(global)?.state.clone(), &holder, global.lock_timeout, &export)?;
         let warnings: Vec<Notice> = warnings.into_iter().map(Notice::warning).collect();
         terminal::complain(&diagnostic::text(&warnings, terminal::width()));
+        // An export of an earlier version may hold secrets.
+        drop(session::open_store("state import", global)?);
         let (resources, items) = (export.state.resources.len(), export.state.items.len());
         terminal::print(&format!("Imported: {resources} resources with {items} recorded values.\n"))?;
         Ok(Exit::Done)
     }
 
-    fn rebuild(&self, global: &Global) -> Result<(PathBuf, Export), Failure> {
-        let session = session::begin(global);
+    fn rebuild(&self, global: &Global) -> Result<Export, Failure> {
+        let session = session::begin(global)?;
         let progress = Progress::on(Stream::Error);
         session::block_on(async {
             let result = async {
                 let project = project::load(&session, global, &self.variables, Need::Values, &progress).await?;
                 let hosts = &project.configuration.hosts;
                 // Whatever cannot be read is what an import is for.
-                let known = session::read_export(&project.path).unwrap_or_default();
+                let known = session::read_export(global).unwrap_or_default();
                 let state = session::remembered(&project, &known.state, true);
                 let rebuilt = session.engine.rebuild(hosts, &state, self.lineage.as_deref(), &progress).await?;
                 let runs = if rebuilt.lineage == state.lineage { known.runs } else { Vec::new() };
-                Ok((project.path, Export { state: rebuilt, runs, open_run: None }))
+                Ok(Export { state: rebuilt, runs, open_run: None })
             };
             let result = result.await;
             progress.clear();
@@ -174,8 +178,7 @@ impl Import {
 
 impl Remove {
     fn run(&self, global: &Global) -> Result<Exit, Failure> {
-        let path = project::folder(global)?.path().to_owned();
-        let mut store = session::open_store(&path, "state rm", global)?;
+        let mut store = session::open_store("state rm", global)?;
         // What an interrupted run began to manage can be given up too.
         let state = match store.open_run() {
             Some(events) => journal::remembered(store.state(), events).map_err(EngineError::from)?,
@@ -185,7 +188,7 @@ impl Remove {
         let kinds = kinds::all();
         // What cannot be got back any more must be on the screen before it is forgotten.
         terminal::print(&originals::hcl(&state, &addresses, &kinds))?;
-        let session = session::begin(global);
+        let session = session::begin(global)?;
         let progress = Progress::on(Stream::Error);
         let forgotten = session::block_on(async {
             let given_up = state.items.iter().filter(|(_, record)| addresses.contains(&record.owner));
@@ -203,6 +206,7 @@ impl Remove {
         let warnings: Vec<Notice> =
             forgotten.warnings.iter().map(|warning| Notice::warning(reason::warning(warning))).collect();
         terminal::complain(&diagnostic::text(&warnings, terminal::width()));
+        session::close_store(&store, global)?;
         let ended = forgotten.ended_run.map(|run| format!(" Run {run} does not wait for it any more, and is ended."));
         let count = forgotten.items.len();
         let values = if count == 1 { "value is" } else { "values are" };

@@ -23,7 +23,7 @@ pub(super) struct Destination {
 }
 
 /// Returns what the job tells that we run in, and what else is in the environment.
-pub(super) fn job() -> (Job, BTreeMap<String, String>) {
+pub(crate) fn job() -> (Job, BTreeMap<String, String>) {
     let texts = |(name, value): (std::ffi::OsString, std::ffi::OsString)| {
         Some((name.into_string().ok()?, value.into_string().ok()?))
     };

@@ -16,6 +16,7 @@ use tune_core::problem::{Code, Problem};
 use tune_core::text;
 
 use super::columns;
+use super::literals::Hidden;
 use super::snippet::{Text, Texts, readable};
 use crate::paint;
 
@@ -275,14 +276,16 @@ impl Report {
         let severity = if notice.warning { Severity::Warning } else { Severity::Error };
         let Some(first) = places.first() else { return Self { message, severity, source: None, labels: Vec::new() } };
         let marks: Vec<Range<usize>> = places.iter().map(|place| place.mark()).collect();
-        let (source, marks) = texts.of(&first.source, &marks, screen);
+        let is_secret = notice.code.is_some_and(|code| code.0.ends_with("::secret"));
+        let hidden = if is_secret { Hidden::Texts } else { Hidden::Secrets };
+        let (source, marks) = texts.of((&first.source, hidden), &marks, screen);
         let labels = places.iter().zip(marks).enumerate();
         let labels = labels.map(|(index, (place, mark))| labelled(&place.label, mark, index == 0)).collect();
         Self { message, severity, source: Some(source), labels }
     }
 
     fn elsewhere(place: &Place, texts: &mut Texts, screen: usize) -> Self {
-        let (source, marks) = texts.of(&place.source, &[place.mark()], screen);
+        let (source, marks) = texts.of((&place.source, Hidden::Secrets), &[place.mark()], screen);
         Self {
             message: text::visible(&readable(&place.label), LONGEST_MESSAGE),
             severity: Severity::Advice,

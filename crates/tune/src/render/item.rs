@@ -183,7 +183,7 @@ fn line(context: Context<'_>, item: &ItemPlan) -> Option<Line> {
         Step::Keep | Step::Record if !item.activations.is_empty() => {
             line.symbol = Symbol::Change;
             "configured already, and not in effect".clone_into(&mut line.remark);
-            let running = item.running.value.as_ref().map(|value| text::visible(value, LONGEST_VALUE));
+            let running = item.running.shown().map(|value| text::visible(value, LONGEST_VALUE));
             line.notes.extend(running.filter(|value| *value != found).map(|value| format!("in effect: {value}")));
         }
         Step::Keep => return None,
@@ -258,7 +258,7 @@ fn written(kind: &dyn Kind, item: &ItemPlan, change: &Change, line: &mut Line) {
     let shown = |raw: &Raw| text::visible(&kind.show(&item.id.key, raw), LONGEST_VALUE);
     line.value = match (&change.before, &change.after) {
         // A file that speaks of one value says which one is in use until it takes effect.
-        (Raw::Absent, Raw::File(_)) if item.effect == Effect::Activation => match &item.running.value {
+        (Raw::Absent, Raw::File(_)) if item.effect == Effect::Activation => match item.running.shown() {
             Some(now) => format!("{} -> {}", text::visible(now, LONGEST_VALUE), shown(&change.after)),
             None => String::new(),
         },
@@ -275,7 +275,9 @@ fn written(kind: &dyn Kind, item: &ItemPlan, change: &Change, line: &mut Line) {
             String::new()
         }
         (Raw::Absent, after) => match item.default_in_force() {
-            Some(default) if default == kind.show(&item.id.key, after) => format!("{}, as by default", shown(after)),
+            Some(default) if !after.is_secret() && default == kind.show(&item.id.key, after) => {
+                format!("{}, as by default", shown(after))
+            }
             Some(default) => format!("{} -> {}", text::visible(default, LONGEST_VALUE), shown(after)),
             None => shown(after),
         },
@@ -286,9 +288,8 @@ fn written(kind: &dyn Kind, item: &ItemPlan, change: &Change, line: &mut Line) {
 /// Says what somebody else did since the last apply.
 fn drift(context: Context<'_>, kind: &dyn Kind, item: &ItemPlan, wanted: Option<&Raw>) -> Option<String> {
     let (applied, live) = (item.applied.as_ref()?, item.live.as_ref()?);
-    let canonical = |raw: &Raw| kind.canonical(&item.id.key, raw);
     // A value of ours that the configuration wants to change is no drift.
-    if canonical(applied) == canonical(live) {
+    if kind.same(&item.id.key, applied, live) {
         return None;
     }
     let last = context.runs.iter().rev().find(|run| run.changes.contains_key(&item.id));
@@ -298,6 +299,7 @@ fn drift(context: Context<'_>, kind: &dyn Kind, item: &ItemPlan, wanted: Option<
             return Some(format!("its mode or its owner was changed by somebody else{since}"));
         }
         (Raw::File(_), Raw::File(_)) => return Some(format!("edited by somebody else{since}")),
+        (Raw::Secret(_), _) | (_, Raw::Secret(_)) => return Some(format!("changed by somebody else{since}")),
         (Raw::File(_), _) => return Some(format!("removed by somebody else{since}")),
         _ => {}
     }

@@ -9,6 +9,7 @@ use tune_core::address::{Address, InstanceKey};
 use tune_core::contract::{self, Effect, Kinds};
 use tune_core::item::{ItemId, Raw};
 use tune_core::plan::{Adopted, ItemPlan, Mistake, Operation, Plan, PlannedActivation, ResourcePlan, Stage, Step};
+use tune_core::secret::SENSITIVE;
 use tune_core::text;
 use tune_engine::store::local::OpenRun;
 
@@ -458,9 +459,8 @@ fn item(kinds: &Kinds, item: &ItemPlan) -> Item {
         last_applied: item.applied.as_ref().and_then(|raw| content(kinds, &item.id, raw)),
         next_boot: item
             .next_start
-            .value
-            .clone()
-            .map(|value| NextBoot { value, source: item.next_start.source.clone() }),
+            .shown()
+            .map(|value| NextBoot { value: value.to_owned(), source: item.next_start.source.clone() }),
         original: item.adopt.as_ref().map(|adopt| match adopt {
             Adopted::Read { .. } => "read",
             Adopted::Recovered(Some(_)) => "ledger",
@@ -492,6 +492,7 @@ fn problem(mistake: &Mistake) -> Message {
 fn content(kinds: &Kinds, id: &ItemId, raw: &Raw) -> Option<Content> {
     match raw {
         Raw::Absent => None,
+        Raw::Secret(_) => Some(Content::Value(SENSITIVE.to_owned())),
         Raw::Text(value) => {
             let kind = kinds.get(id.kind.as_str());
             Some(Content::Value(kind.map_or_else(|| value.clone(), |kind| kind.show(&id.key, raw))))

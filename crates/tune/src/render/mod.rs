@@ -7,6 +7,7 @@ pub(crate) mod graph;
 pub(crate) mod group;
 pub(crate) mod item;
 pub(crate) mod json;
+mod literals;
 pub(crate) mod markdown;
 pub(crate) mod members;
 pub(crate) mod next;

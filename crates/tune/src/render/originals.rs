@@ -37,6 +37,7 @@ fn item(id: &ItemId, record: &Record, kinds: &Kinds) -> Block {
         Original::Known { raw, run, time, .. } => {
             let block = match raw {
                 Raw::Absent => block.add_attribute(("absent", true)),
+                Raw::Secret(_) => block.add_attribute(("sensitive", true)),
                 Raw::Text(value) => block.add_attribute(("value", value.as_str())),
                 Raw::File(file) => {
                     let block = match std::str::from_utf8(&file.content) {

@@ -8,7 +8,9 @@ use std::sync::Arc;
 
 use miette::{MietteError, MietteSpanContents, SourceCode, SourceSpan, SpanContents};
 use tune_config::Source;
-use tune_core::text;
+use tune_core::{secret, text};
+
+use super::literals::{self, Hidden};
 
 /// Two marks are shown in one piece of text when at most so many lines would be left out between them.
 const MOST_BETWEEN: usize = 4;
@@ -24,6 +26,7 @@ const SHOWN_OF_WORD: usize = 60;
 /// Every text that something is shown of, made harmless once: a file may have as many mistakes as lines.
 #[derive(Default)]
 pub(super) struct Texts {
+    masked: BTreeMap<(*const Source, Hidden), Arc<Source>>,
     known: BTreeMap<*const Source, Rc<Text>>,
 }
 
@@ -41,10 +44,13 @@ impl Texts {
     /// Returns a text to show marks of, and where these are in it.
     pub(super) fn of(
         &mut self,
-        source: &Arc<Source>,
+        (source, hidden): (&Arc<Source>, Hidden),
         marks: &[Range<usize>],
         screen: usize,
     ) -> (Rc<Text>, Vec<Range<usize>>) {
+        // Before a line is cut: the name of a secret may be in the part that is left out.
+        let masked = || Arc::new(Source::new(source.name.clone(), literals::masked(&source.text, hidden)));
+        let source = &*self.masked.entry((Arc::as_ptr(source), hidden)).or_insert_with(masked);
         let room = screen.saturating_sub(GUTTER).max(2 * BEFORE);
         if let Some((text, marks)) = narrowed(source, marks, room) {
             return (Rc::new(text), marks);
@@ -160,40 +166,7 @@ fn harmless(text: &str) -> String {
             replaced.extend(std::iter::repeat_n('?', c.len_utf8()));
         }
     }
-    without_passwords(&replaced)
-}
-
-/// Returns the text with the password of every address in it (`https://USER:PASSWORD@HOST`) replaced, byte for byte, and
-/// with what its query calls a secret.
-pub(crate) fn without_passwords(text: &str) -> String {
-    let mut shown = String::with_capacity(text.len());
-    let mut rest = text;
-    while let Some((before, address)) = rest.split_once("://") {
-        shown.push_str(before);
-        shown.push_str("://");
-        let end = address.find(|c: char| c.is_whitespace() || "\"'`<>".contains(c)).unwrap_or(address.len());
-        let secret = address[..end].rfind('@').and_then(|host| Some(address[..host].find(':')? + 1..host));
-        let secret = secret.unwrap_or(0..0);
-        shown.push_str(&address[..secret.start]);
-        shown.push_str(&"*".repeat(secret.len()));
-        let place = &address[secret.end..end];
-        let (place, query) = place.split_at(place.find('?').unwrap_or(place.len()));
-        shown.push_str(place);
-        for part in query.split_inclusive('&') {
-            let value =
-                part.find('=').filter(|equals| is_secret(&part[..*equals])).map_or(part.len(), |equals| equals + 1);
-            shown.push_str(&part[..value]);
-            shown.extend(part[value..].bytes().map(|byte| if byte == b'&' { '&' } else { '*' }));
-        }
-        rest = &address[end..];
-    }
-    shown + rest
-}
-
-/// Returns whether the name of a part of a query says that its value is a secret.
-fn is_secret(name: &str) -> bool {
-    let name = name.to_ascii_lowercase();
-    ["key", "password", "secret", "signature", "token"].iter().any(|word| name.contains(word))
+    replaced
 }
 
 /// Returns a message without passwords, in which no value takes more room than it deserves.
@@ -206,31 +179,12 @@ pub(super) fn readable(message: &str) -> String {
         }
         _ => word.to_owned(),
     };
-    without_passwords(message).split_inclusive(char::is_whitespace).map(short).collect()
+    secret::masked_forms(message).split_inclusive(char::is_whitespace).map(short).collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_password_in_an_address_is_not_shown() {
-        let hidden = |text: &str| without_passwords(text);
-        assert_eq!(hidden("\"https://root:hun:t@er2@pve:8006\" x"), "\"https://root:*********@pve:8006\" x");
-        assert_eq!(hidden("at https://x/?a=b&api_token=c=d&e=f, x"), "at https://x/?a=b&api_token=***&e=f, x");
-        assert_eq!(hidden("<https://a:b@x/y?Token=hunter>"), "<https://a:*@x/y?Token=******>");
-        for plain in [
-            "https://x/?a=b&",
-            "https://x?",
-            "https://pve:8006",
-            "a@b:c",
-            "ssh://root@pve and https://pve:8006/a",
-            "://",
-            "x://a:b",
-        ] {
-            assert_eq!(hidden(plain), plain);
-        }
-    }
 
     #[test]
     fn a_huge_value_is_named_and_not_printed() {
@@ -243,7 +197,8 @@ mod tests {
         let text = format!("a = 1\nb = [{}, x]\nc = 2\n", "0, ".repeat(400_000));
         let source = Arc::new(Source::new("m.tune.hcl".to_owned(), text));
         let mark = source.text.find('x').unwrap();
-        let (text, marks) = Texts::default().of(&source, std::slice::from_ref(&(mark..mark + 1)), 80);
+        let (text, marks) =
+            Texts::default().of((&source, Hidden::Secrets), std::slice::from_ref(&(mark..mark + 1)), 80);
         assert_eq!(&text.harmless[marks[0].clone()], "x");
         assert_eq!(text.harmless, "a = 1\n… 0, 0, 0, , x]\nc = 2\n");
         let read = text.read_span(&SourceSpan::from(marks[0].clone()), 0, 0).unwrap();

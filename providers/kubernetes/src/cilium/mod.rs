@@ -16,7 +16,7 @@ use std::fmt::{self, Write as _};
 use std::sync::Arc;
 
 use serde_json::{Value as Json, json};
-use tune_core::contract::{Desired, Impact, Kind, Question};
+use tune_core::contract::{Desired, Impact, Keeping, Kind, Question};
 use tune_core::item::{ItemKey, Raw};
 use tune_core::problem::{Code, Explanation, Problem};
 use tune_core::resource::Resource;
@@ -125,6 +125,10 @@ impl Kind for CiliumMaps {
 
     fn render(&self, desired: &Desired) -> Option<String> {
         values(desired)
+    }
+
+    fn keeping(&self, _: &ItemKey) -> Keeping {
+        crate::key_secret::KEEPING
     }
 
     fn label(&self, key: &ItemKey) -> String {

@@ -95,7 +95,7 @@ pub(crate) fn canonical(text: &str) -> String {
 pub(crate) fn canonical_form(raw: &Raw) -> Raw {
     match raw {
         Raw::Text(text) => Raw::Text(canonical(text)),
-        Raw::Absent | Raw::File(_) => raw.clone(),
+        Raw::Absent | Raw::File(_) | Raw::Secret(_) => raw.clone(),
     }
 }
 

@@ -21,6 +21,7 @@ fn resource(attributes: &[(&str, Value)]) -> Resource {
         attributes: attributes.iter().map(|(name, value)| ((*name).to_owned(), value.clone())).collect(),
         depends_on: BTreeSet::new(),
         lifecycle: Lifecycle::default(),
+        sensitive: [].into(),
     }
 }
 

@@ -17,11 +17,12 @@ use std::sync::Arc;
 
 use serde_json::{Value as Json, json};
 use tune_cifs as options;
-use tune_core::contract::{Desired, Impact, Kind, Question};
+use tune_core::contract::{Desired, Impact, Keeping, Kind, Question};
 use tune_core::item::{ItemKey, Raw};
 use tune_core::problem::{Code, Explanation, Problem};
 use tune_core::resource::Resource;
 use tune_core::schema::KindSchema;
+use tune_core::secret::redacted;
 
 pub(crate) use self::seen::Seen;
 pub(crate) use self::volume::Volume;
@@ -110,6 +111,10 @@ impl Kind for SmbVolume {
         text.split_once('=').map_or(text, |(_, value)| value).to_owned()
     }
 
+    fn keeping(&self, _: &ItemKey) -> Keeping {
+        crate::key_secret::KEEPING
+    }
+
     fn label(&self, key: &ItemKey) -> String {
         setting_of(key).unwrap_or(&key.0).to_owned()
     }
@@ -158,11 +163,28 @@ pub(crate) fn put<'a>(object: &mut Json, items: impl IntoIterator<Item = (&'a It
     if wanted == now.clone().unwrap_or_default() {
         return;
     }
-    let first = object["metadata"]["annotations"][LIST].as_str().and_then(|text| serde_json::from_str(text).ok());
-    let first: Option<Vec<String>> = first.unwrap_or(now);
+    let whole = |entry: String| wanted.iter().find(|it| redacted(it) == entry).cloned().unwrap_or(entry);
+    let first = first_list(object).map_or(now, |FirstList(first)| Some(first?.into_iter().map(whole).collect()));
     let is_back = in_effect(&wanted) == in_effect(first.as_deref().unwrap_or_default());
     annotate(object, LIST, if is_back { None } else { serde_json::to_string(&first).ok() });
     store(object, if is_back { first } else { Some(wanted) });
+    redact_list(object);
+}
+
+/// The list as it was before the first change; `None` where there was none.
+#[derive(serde::Deserialize)]
+struct FirstList(Option<Vec<String>>);
+
+fn first_list(object: &Json) -> Option<FirstList> {
+    serde_json::from_str(object["metadata"]["annotations"][LIST].as_str()?).ok()
+}
+
+/// Takes a password out of the copy of the list. It is never changed, so the list itself has it.
+pub(crate) fn redact_list(object: &mut Json) {
+    if let Some(FirstList(Some(first))) = first_list(object) {
+        let first: Vec<String> = first.iter().map(|entry| redacted(entry)).collect();
+        annotate(object, LIST, Some(json!(first).to_string()));
+    }
 }
 
 /// Returns a patch for whoever makes the volume. A list is replaced as a whole, so it names only what belongs into it.

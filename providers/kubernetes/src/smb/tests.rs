@@ -33,6 +33,7 @@ fn resource(attributes: &[(&str, Value)]) -> Resource {
         attributes: attributes.collect(),
         depends_on: BTreeSet::new(),
         lifecycle: Lifecycle::default(),
+        sensitive: [].into(),
     }
 }
 

@@ -183,7 +183,7 @@ fn unmanageable(message: String, help: &str) -> Unreadable {
 pub(crate) fn put(container: &mut Json, part: &Part, want: &Raw) {
     let text = match want {
         Raw::Text(text) => Some(text.as_str()),
-        Raw::Absent | Raw::File(_) => None,
+        Raw::Absent | Raw::File(_) | Raw::Secret(_) => None,
     };
     match part {
         Part::Request(name) => resource(container, "requests", name, text),

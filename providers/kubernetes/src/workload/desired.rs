@@ -15,7 +15,7 @@ use tune_core::text::visible;
 use tune_core::value::{Scalar, Value};
 
 use super::key::{self, Key, Part, Sort};
-use crate::codes::{BAD_VALUE, BAD_WORKLOAD, NOT_MANAGEABLE};
+use crate::codes::{BAD_VALUE, BAD_WORKLOAD};
 use crate::object::{Id, is_name};
 use crate::quantity::billionths;
 use crate::{custom, makers};
@@ -58,7 +58,7 @@ struct Container {
     limits: Option<BTreeMap<String, Scalar>>,
     /// Arguments that begin with a dash, wherever the workload has them: `{ "--snapshot-count" = 50000 }`.
     args: Option<BTreeMap<String, Scalar>>,
-    /// Variables of its environment. Secrets belong into a Secret.
+    /// Variables of its environment. One that is `sensitive` is never shown, but whoever may read the workload reads it.
     env: Option<BTreeMap<String, Scalar>>,
     /// Variables of its environment that have their values from Secrets of the namespace: `{ PASSWORD = "SECRET/KEY" }`.
     secrets: Option<BTreeMap<String, String>>,
@@ -189,9 +189,6 @@ fn field(name: &str, value: &Value, path: AttributePath) -> Result<(AttributePat
         let problem = Problem::new(BAD_VALUE, path, format!("`{shown}` is not the path of a field"), "no such path");
         return Err(Box::new(problem.with_help("write the names down to one value: `spec.replicas`")));
     };
-    if Part::Variable(steps[steps.len() - 1].to_owned()).may_be_secret() {
-        return Err(Box::new(secret(&shown, path)));
-    }
     let text = match value {
         Value::Number(number) if !custom::is_amount(&steps) => number.to_string(),
         Value::Bool(value) => value.to_string(),
@@ -218,12 +215,6 @@ fn plain(value: &Value) -> Option<String> {
         Value::String(text) => Some(text.clone()),
         _ => None,
     }
-}
-
-fn secret(shown: &str, path: AttributePath) -> Problem {
-    let message = format!("`{shown}` may hold a secret");
-    let problem = Problem::new(NOT_MANAGEABLE, path, message, "a plan would show it, and the object would keep it");
-    problem.with_help("keep it in a Secret, and let the workload refer to that")
 }
 
 fn no_value(shown: &str, path: AttributePath) -> Problem {
@@ -264,10 +255,10 @@ fn item(
         };
         return Err(Box::new(wrong(format!("`{shown}` is not the name of {what}"), "no such name")));
     }
-    if part.may_be_secret() {
-        return Err(Box::new(secret(&shown, path)));
-    }
     let Some(text) = plain(value) else { return Err(Box::new(no_value(&shown, path))) };
+    if text.contains('\0') {
+        return Err(Box::new(wrong(format!("`{shown}` has a NUL in it"), "no program could be started with it")));
+    }
     if matches!(part, Part::Request(_) | Part::Limit(_)) {
         check_amount(setting, &text, &path)?;
     }

@@ -185,7 +185,7 @@ fn after(seen: &Seen, judged: &[Judged<'_>]) -> Vec<Amounts> {
         };
         match &one.item.want {
             Raw::Text(text) => drop(amounts.insert(name.clone(), text.clone())),
-            Raw::Absent | Raw::File(_) => drop(amounts.remove(name)),
+            Raw::Absent | Raw::File(_) | Raw::Secret(_) => drop(amounts.remove(name)),
         }
     }
     containers

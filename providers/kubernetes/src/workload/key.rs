@@ -139,18 +139,7 @@ impl Key {
     }
 }
 
-/// Words in the names of what holds a secret.
-const SECRET: [&str; 7] = ["PASSWORD", "PASSWD", "PASSPHRASE", "SECRET", "TOKEN", "CREDENTIAL", "PRIVATE_KEY"];
-
 impl Part {
-    /// Returns whether it may hold a secret, which no plan may show and no annotation may keep.
-    pub(crate) fn may_be_secret(&self) -> bool {
-        let (Self::Argument(name) | Self::Variable(name)) = self else { return false };
-        let name = name.to_ascii_uppercase().replace('-', "_");
-        // A file with a secret is none.
-        SECRET.iter().any(|word| name.contains(word)) && !name.ends_with("_FILE")
-    }
-
     /// Returns whether the name can be one of its sort.
     pub(crate) fn is_valid(&self) -> bool {
         let is = |name: &str, others: &str| {

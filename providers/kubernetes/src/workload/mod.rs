@@ -18,14 +18,16 @@ mod words;
 
 use std::sync::Arc;
 
-use tune_core::contract::{Desired, Impact, Kind, Question};
+use tune_core::contract::{Desired, Impact, Keeping, Kind, Question};
 use tune_core::item::{ItemKey, Raw};
 use tune_core::problem::{Code, Explanation, Problem};
 use tune_core::resource::Resource;
 use tune_core::schema::KindSchema;
+use tune_core::secret;
 
 pub(crate) use self::container::Container;
 pub(crate) use self::found::Workload;
+use self::key::Part;
 pub(crate) use self::key::{Id, Key, Sort};
 use crate::{codes, custom, makers};
 
@@ -81,6 +83,20 @@ impl Kind for KubernetesWorkload {
 
     fn show(&self, key: &ItemKey, raw: &Raw) -> String {
         custom::show(key, raw)
+    }
+
+    fn secrets(&self, key: &ItemKey, raw: &Raw) -> Vec<String> {
+        let Raw::Text(text) = raw else { return Vec::new() };
+        match Key::parse(key).map(|key| key.part) {
+            // A switch has its own name for a value.
+            Some(Part::Argument(name) | Part::Variable(name)) if name != *text => secret::in_value(&name, text),
+            Some(_) => Vec::new(),
+            None => secret::in_value(key.0.rsplit(['.', '/']).next().unwrap_or_default(), &custom::show(key, raw)),
+        }
+    }
+
+    fn keeping(&self, _: &ItemKey) -> Keeping {
+        crate::key_secret::KEEPING
     }
 
     fn label(&self, key: &ItemKey) -> String {

@@ -31,6 +31,7 @@ fn resource(settings: Value) -> Resource {
         attributes: attributes.into_iter().map(|(name, value)| (name.to_owned(), value)).collect::<BTreeMap<_, _>>(),
         depends_on: std::collections::BTreeSet::new(),
         lifecycle: Lifecycle::default(),
+        sensitive: [].into(),
     }
 }
 
@@ -96,8 +97,6 @@ fn every_mistake_is_named_at_its_place() {
              a dash and stands without its value (no such name)",
             "container[\"etcd\"].env[\"A B\"]: `A B` is not the name of a variable (no such name)",
             "container[\"etcd\"].env[\"C\"]: `C` has no value (`null` is not a value)",
-            "container[\"etcd\"].env[\"DB_PASSWORD\"]: `DB_PASSWORD` may hold a secret (a plan would show it, and the \
-             object would keep it)",
             "container[\"etcd\"].requests[\"cpu\"]: `half` is no amount of cpu (it takes a quantity such as `500m`, `2` or \
              `512Mi`)",
             "container[\"etcd\"].requests[\"memory\"]: `-1Gi` is no amount of memory (it takes a quantity such as `500m`, \
@@ -183,8 +182,6 @@ fn mistakes_in_fields_are_named() {
         mistakes(&tenant(fields)),
         [
             "fields[\"spec\"]: `spec` is not the path of a field (no such path)",
-            "fields[\"spec.adminPassword\"]: `spec.adminPassword` may hold a secret (a plan would show it, and the object \
-             would keep it)",
             "fields[\"spec.x.requests.cpu\"]: `half` is no amount of cpu (it takes a quantity such as `500m`, `2` or `512Mi`)",
         ]
     );

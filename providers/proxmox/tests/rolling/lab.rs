@@ -162,6 +162,7 @@ impl Lab {
                 attributes: attributes.map(|(name, value)| (name.to_owned(), value)).into(),
                 depends_on: BTreeSet::new(),
                 lifecycle: Lifecycle::default(),
+                sensitive: [].into(),
             };
             self.resources.insert(resource.address.clone(), resource);
         }

@@ -12,7 +12,7 @@ use tune_testkit::faults::Faults;
 use tune_testkit::fleet::host_address;
 use tune_testkit::world::{Knob, Machine, Rule, World};
 
-use super::{MOUNTED, resource};
+use super::{MOUNTED, resource, with_login};
 
 struct InMemory(World);
 
@@ -47,7 +47,9 @@ impl Fixture for InMemory {
             let foreign = want(place, &["guest"]).want;
             Sample { key: after.key, after: after.want, foreign, spellings: Vec::new() }
         };
-        ["/mnt/media", "/mnt/music"].map(sample).into()
+        let [after, foreign] = ["one", "two"].map(|password| with_login(password).unwrap().items.remove(0));
+        let login = Sample { key: after.key, after: after.want, foreign: foreign.want, spellings: Vec::new() };
+        vec![sample("/mnt/media"), sample("/mnt/music"), login]
     }
 
     fn write_by_hand(&self, key: &ItemKey, raw: &Raw) {

@@ -19,7 +19,7 @@ fn check_items(settings: &[(&str, &str)], expect: &[&str]) {
                 format!("{} [{}] {:?}", item.key, lines.join("; "), item.path.to_string())
             }
             Raw::Text(text) => format!("{} <- {text:?} {}", item.key, item.path),
-            Raw::Absent => panic!("nothing is wanted absent"),
+            Raw::Absent | Raw::Secret(_) => panic!("nothing is wanted absent"),
         })
         .collect();
     assert_eq!(shown, expect);

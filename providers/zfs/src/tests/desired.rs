@@ -10,7 +10,7 @@ use crate::known::ARCSTATS;
 /// Items as lines: key, then what is wanted.
 fn items(parameters: &[(&str, &str)]) -> Vec<String> {
     let shown = |raw: &Raw| match raw {
-        Raw::Absent => "absent".to_owned(),
+        Raw::Absent | Raw::Secret(_) => "absent".to_owned(),
         Raw::Text(text) => text.clone(),
         Raw::File(state) => String::from_utf8(state.content.clone()).unwrap().replace(MARK, "").replace('\n', "|"),
     };

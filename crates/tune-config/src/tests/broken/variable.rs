@@ -95,7 +95,6 @@ locals { x = var.secret + 1 }
             r#"sensitive_output «"x-${var.secret}"» the output `b` would show a secret"#,
             "sensitive_output «{ a = [upper(var.secret)] }» the output `c` would show a secret",
             "sensitive_value «var.secret» a secret cannot be used in `address`",
-            r#"sensitive_value «var.secret» a secret cannot be used in `settings["b"]`"#,
             "expression «var.secret» `+` takes numbers",
         ],
     ),

@@ -7,7 +7,7 @@ use crate::address::Address;
 use crate::contract::{Desired, DesiredItem, Impact, Kind, Question};
 use crate::item::{Change, HostId, ItemId, ItemKey};
 use crate::path::AttributePath;
-use crate::plan::{CONSENT, ItemPlan, Step};
+use crate::plan::{CONSENT, ItemPlan, Step, secrets};
 use crate::problem::Problem;
 use crate::reading::{Facts, Reading};
 use crate::resource::Consent;
@@ -43,6 +43,7 @@ impl Planning<'_> {
         let (Some(kind), Some(judge)) = (self.kind(name), self.judge(address, &desired.host)) else { return };
         let recorded = self.recorded_among(desired, host, name);
         let impact = judge.impact(&Question { desired, reading, facts, recorded: &recorded });
+        let accepted = &self.request.resources[address].lifecycle.accept;
         let mut renamed_from = BTreeSet::new();
         let mut items = Vec::new();
         for item in &desired.items {
@@ -51,26 +52,24 @@ impl Planning<'_> {
             if let Some(record) = self.request.state.items.get(&id).filter(|record| record.owner != *address) {
                 renamed_from.insert(record.owner.clone());
             }
-            let planned = self.compare_item(kind, address, item, &id, (&desired.host, reading), &impact);
+            let mut planned = self.compare_item(kind, address, item, &id, (&desired.host, reading), &impact);
+            if let Some(problem) = secrets::obstacle(kind, &mut planned, self.request.state.items.get(&id), accepted) {
+                self.problem(address, problem);
+            }
             // Where another state manages it, its mark is explained.
             if !is_claimed {
                 self.perhaps_ours(address, kind, &planned, reading);
             }
             items.push(planned);
         }
-        let accepted = &self.request.resources[address].lifecycle.accept;
         let refused: Vec<Problem> = items
             .iter()
             .filter(|item| item.step.change().is_some() || !item.activations.is_empty())
             .filter_map(|item| Some((item, impact.items.get(&item.id.key)?)))
             .flat_map(|(item, judged)| {
                 judged.needs.iter().filter(|(consent, _)| !accepted.contains(consent)).map(|(consent, danger)| {
-                    Problem::new(CONSENT, item.path.clone(), danger.clone(), "not done without your consent").with_help(
-                        format!(
-                            "to accept it, write `lifecycle {{ accept = [\"{}\"] }}` in the resource",
-                            consent.word()
-                        ),
-                    )
+                    Problem::new(CONSENT, item.path.clone(), danger.clone(), "not done without your consent")
+                        .with_help(consent.how_to_accept())
                 })
             })
             .collect();

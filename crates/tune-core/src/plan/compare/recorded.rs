@@ -7,7 +7,7 @@ use crate::address::Address;
 use crate::contract::{Desired, DesiredItem, Kind, Question};
 use crate::item::{Change, ItemId, Raw};
 use crate::path::AttributePath;
-use crate::plan::{ItemPlan, LATER_RUNS, NO_SUCH_RUN, Operation, PREVENTED, Step, UNKNOWN_ORIGINAL};
+use crate::plan::{ItemPlan, LATER_RUNS, NO_SUCH_RUN, Operation, PREVENTED, Step, UNKNOWN_ORIGINAL, secrets};
 use crate::problem::{Code, Problem};
 use crate::reading::{ItemReading, Unreadable};
 use crate::state::{Original, Record};
@@ -131,6 +131,8 @@ impl Planning<'_> {
                 }
                 let step = if is_back {
                     Step::Keep
+                } else if kind.is_lost(&change.before) {
+                    Step::Unreadable(secrets::lost())
                 } else if same(kind, &id.key, &found.raw, &change.after) || planning.overwrites(&record.owner) {
                     Step::Revert(Change { before: found.raw.clone(), after: change.before.clone() })
                 } else {
@@ -193,6 +195,8 @@ impl Planning<'_> {
         let is = |raw: &Raw| same(kind, &id.key, &found.raw, raw);
         let step = if is(original) {
             Step::Forget
+        } else if kind.is_lost(original) {
+            Step::Unreadable(secrets::lost())
         } else if is(&record.applied) || self.overwrites(&record.owner) {
             Step::Revert(Change { before: found.raw.clone(), after: original.clone() })
         } else {
@@ -250,6 +254,7 @@ impl Planning<'_> {
     /// Running values before files, whatever the order in which items are recorded.
     fn order_reverts(&mut self) {
         for resource in self.plan.resources.values_mut() {
+            secrets::hold_back(&mut resource.items);
             resource.items.sort_by_key(|item| match (&item.step, &item.live) {
                 (Step::Revert(_) | Step::Forget | Step::Conflict { .. }, Some(Raw::File(_))) => 2,
                 (Step::Revert(_) | Step::Forget | Step::Conflict { .. }, _) => 0,

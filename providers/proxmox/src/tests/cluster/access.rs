@@ -136,6 +136,7 @@ async fn preflight(at_machine: &[&str]) -> Vec<(String, String)> {
         attributes: [("vmid".to_owned(), Value::from(i64::from(VMID))), ("disk".to_owned(), disk)].into(),
         depends_on: BTreeSet::new(),
         lifecycle: Lifecycle::default(),
+        sensitive: [].into(),
     };
     let desired = lab.kind.desired(&resource).unwrap();
     let reading = lab.read(&[format!("{VMID}/scsi0/cache")]).await.unwrap();
