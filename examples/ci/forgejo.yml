@@ -44,9 +44,13 @@ jobs:
           revision: ${{ env.TUNE_REVISION }}
           ssh-key: ${{ secrets.TUNE_SSH_KEY }}
           known-hosts: ${{ vars.TUNE_KNOWN_HOSTS }}
-      - run: tune plan -comment -out=/tmp/reviewed
+      # Whoever sees the owner reads its packages, also those of a private repository. So the plan is sealed.
+      - run: |
+          test -n "$TUNE_KEY" || { echo "Set the secret TUNE_KEY: without it, strangers could read the plan."; exit 1; }
+          tune plan -comment -out=/tmp/reviewed
         env:
           FORGEJO_TOKEN: ${{ secrets.TUNE_TOKEN }}
+          TUNE_KEY: ${{ secrets.TUNE_KEY }}
       # The merge has the same files, and finds the plan by them. A package of the same name is not overwritten.
       - env:
           TOKEN: ${{ secrets.TUNE_TOKEN }}
@@ -78,6 +82,7 @@ jobs:
         if: github.event_name == 'push'
         env:
           FORGEJO_TOKEN: ${{ secrets.TUNE_TOKEN }}
+          TUNE_KEY: ${{ secrets.TUNE_KEY }}
         run: |
           package=$GITHUB_SERVER_URL/api/packages/$GITHUB_REPOSITORY_OWNER/generic/tune-plan/$(git rev-parse 'HEAD^{tree}')
           umask 077
@@ -92,6 +97,7 @@ jobs:
         if: github.event_name == 'workflow_dispatch'
         env:
           FORGEJO_TOKEN: ${{ secrets.TUNE_TOKEN }}
+          TUNE_KEY: ${{ secrets.TUNE_KEY }}
         run: tune apply -auto-approve -comment
 
   # One issue, open for as long as the systems differ from the configuration.
@@ -108,7 +114,9 @@ jobs:
           revision: ${{ env.TUNE_REVISION }}
           ssh-key: ${{ secrets.TUNE_SSH_KEY }}
           known-hosts: ${{ vars.TUNE_KNOWN_HOSTS }}
-      - run: tune plan -out=/tmp/drift
-      - run: tune comment -issue /tmp/drift
+      - run: |
+          tune plan -out=/tmp/drift
+          tune comment -issue /tmp/drift
         env:
           FORGEJO_TOKEN: ${{ secrets.TUNE_TOKEN }}
+          TUNE_KEY: ${{ secrets.TUNE_KEY }}

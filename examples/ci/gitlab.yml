@@ -60,10 +60,12 @@ apply:
           exit
       fi
       plan=$PLANS/$(git rev-parse 'HEAD^{tree}')/reviewed
-      if ! curl -fsSL --header "JOB-TOKEN: $CI_JOB_TOKEN" --output /tmp/reviewed "$plan"; then
+      # GitLab may send us on to its object storage. With `-L`, curl would give that host the token too.
+      if ! next=$(curl -fsS --header "JOB-TOKEN: $CI_JOB_TOKEN" --output /tmp/reviewed --write-out '%{redirect_url}' "$plan"); then
           echo "Nobody has reviewed a plan for these files. Look at what there is to do, then run a pipeline by hand."
           exit 1
       fi
+      [ -z "$next" ] || curl -fsSL --output /tmp/reviewed "$next"
       apt-get -q update && apt-get -q install -y jq
       ci/apply-reviewed /tmp/reviewed
 
