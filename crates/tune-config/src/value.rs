@@ -53,6 +53,7 @@ pub(crate) struct Map {
 
 /// What is true of a value and everything in it, kept so that asking costs nothing.
 #[derive(Clone, Copy, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "each holds without the others")]
 struct Facts {
     /// How much there is to visit. Parts may be shared, so this can be far more than the memory in use.
     weight: u64,

@@ -4,6 +4,7 @@ use std::collections::btree_map::Entry;
 use std::sync::Arc;
 
 use super::Evaluator;
+use super::budget::{MAX_ROUNDS, MAX_WEIGHT};
 use crate::code;
 use crate::convert::{given, text_of};
 use crate::diagnostic::{Diagnostic, shown};
@@ -24,6 +25,7 @@ pub(super) enum Elements {
 
 /// What an object is made of while it grows.
 #[derive(Default)]
+#[expect(clippy::struct_excessive_bools, reason = "each holds without the others")]
 struct Growing {
     entries: Entries,
     groups: std::collections::BTreeMap<Arc<str>, Vec<Value>>,
@@ -31,6 +33,7 @@ struct Growing {
     secret_key: bool,
     unknown: bool,
     poison: bool,
+    weight: u64,
 }
 
 impl Evaluator<'_> {
@@ -42,7 +45,25 @@ impl Evaluator<'_> {
             }
             Elements::Poison => return Value::POISON,
         };
-        self.with_secret(sensitive, |this, sensitive| this.collect(repeat, &pairs, sensitive, id))
+        let around = self.enter_loop(pairs.len(), id);
+        // Nobody knows how many elements a condition lets through.
+        if repeat.condition.is_some() {
+            self.budget.rounds = around;
+        }
+        let value = self.with_secret(sensitive, |this, sensitive| this.collect(repeat, &pairs, sensitive, id));
+        self.budget.rounds = around;
+        value
+    }
+
+    /// Counts a loop among those around it, and ends the evaluation before work that is hopeless. Returns their rounds
+    /// without it.
+    pub(super) fn enter_loop(&mut self, length: usize, id: ExprId) -> u64 {
+        let around = self.budget.rounds;
+        self.budget.rounds = around.saturating_mul(length as u64);
+        if self.budget.rounds > MAX_ROUNDS {
+            self.spend(u64::MAX, id);
+        }
+        around
     }
 
     fn collect(&mut self, repeat: &For, pairs: &[(Value, Value)], sensitive: bool, id: ExprId) -> Value {
@@ -51,11 +72,19 @@ impl Evaluator<'_> {
         for pair in pairs {
             self.with_bound(&repeat.binding, pair, sensitive, |this| match repeat.key {
                 _ if !this.is_wanted(repeat, &mut growing) => {}
-                None => items.push(this.evaluate(repeat.value)),
+                None => {
+                    let item = this.evaluate(repeat.value);
+                    growing.weight += item.weight();
+                    items.push(item);
+                }
                 Some(key) => this.entry(repeat, key, &mut growing),
             });
             if !self.spend(1, id) {
                 return Value::POISON;
+            }
+            // It is refused as it stands.
+            if growing.weight > MAX_WEIGHT {
+                break;
             }
         }
         if growing.poison {
@@ -129,6 +158,7 @@ impl Evaluator<'_> {
     fn entry(&mut self, repeat: &For, key_id: ExprId, growing: &mut Growing) {
         let key = self.evaluate(key_id);
         let value = self.evaluate(repeat.value);
+        growing.weight += value.weight();
         growing.sensitive |= key.sensitive;
         growing.secret_key |= key.sensitive;
         let Some(text) = text_of(&key) else {

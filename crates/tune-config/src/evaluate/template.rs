@@ -63,9 +63,11 @@ impl Evaluator<'_> {
                 Part::For { binding, body } => match self.elements(binding) {
                     Elements::Known { pairs, sensitive } => {
                         output.sensitive |= sensitive;
+                        let around = self.enter_loop(pairs.len(), id);
                         for pair in &pairs {
                             self.with_bound(binding, pair, sensitive, |this| this.parts(body, id, output));
                         }
+                        self.budget.rounds = around;
                     }
                     Elements::Unknown => output.unknown = true,
                     Elements::Poison => output.poison = true,

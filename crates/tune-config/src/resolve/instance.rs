@@ -112,6 +112,11 @@ impl Resolution<'_> {
         Instances::List((0..count).map(instance).collect())
     }
 
+    fn refuse_so_many(&mut self, root: Root) -> Instances {
+        self.refuse_instances(root, "`for_each` has too many elements", format!("more than {MAX_INSTANCES}"), None);
+        uncertain(Value::POISON)
+    }
+
     fn for_each(&mut self, root: Root, value: &Value) -> Instances {
         if value.is_poison() {
             return uncertain(Value::POISON);
@@ -122,16 +127,9 @@ impl Resolution<'_> {
         let message = "`for_each` must be a map or a set of strings";
         let (label, help) = match &value.data {
             Data::Unknown(_) => return uncertain(Value::unknown(Type::Any)),
+            Data::Map(map) if map.entries.len() as u64 > MAX_INSTANCES => return self.refuse_so_many(root),
+            Data::Set(set) if set.items.len() as u64 > MAX_INSTANCES => return self.refuse_so_many(root),
             Data::Map(map) if map.host.is_none() => {
-                if map.entries.len() as u64 > MAX_INSTANCES {
-                    self.refuse_instances(
-                        root,
-                        "`for_each` has too many elements",
-                        "this is too large".to_owned(),
-                        None,
-                    );
-                    return uncertain(Value::POISON);
-                }
                 let pairs = map.entries.iter().map(|(key, value)| (key.to_string(), value.clone()));
                 return Instances::Map(pairs.map(|(key, value)| instance(key, value)).collect());
             }

@@ -218,6 +218,25 @@ fn work_is_limited() {
     assert!(!value.has_poison() && messages.is_empty());
 }
 
+/// Without the limit of steps, each of these would not end or take all memory.
+#[test]
+fn hopeless_work_is_refused_before_it_is_done() {
+    for (text, message) in [
+        ("[for a in range(1000) : [for b in range(1000) : [for c in range(1000) : c if false]]]", "too many steps"),
+        (
+            r#""%{for a in range(1000)}%{for b in range(1000)}%{for c in range(1000)}%{endfor}%{endfor}%{endfor}""#,
+            "too many steps",
+        ),
+        ("[for a in range(1000) : [for b in range(1000) : range(100)]]", "too large"),
+    ] {
+        let (_, messages) = evaluate(text, u64::MAX - 1);
+        assert!(messages.len() == 1 && messages[0].contains(message), "{messages:?}");
+    }
+    let set = r#"toset([for it in setproduct(range(101), range(1000)) : join("-", it)])"#;
+    let hcl = format!("host \"h\" {{\n  for_each = {set}\n  address = each.key\n}}\n");
+    assert!(shown(&mistakes(&hcl)).ends_with("`for_each` has too many elements"));
+}
+
 #[test]
 fn a_spent_budget_cannot_be_caught() {
     let (value, messages) = evaluate("try([for a in range(1000) : a], 5)", 1_500);
