@@ -121,7 +121,13 @@ impl HostConnection {
         let output = self.exec(&*self.transport, &script, deadline, true).await?;
         let answer = self.answer(&output, &nonce, true)?;
         match outcome::outcomes(&answer, batch.items.len()) {
-            Some(outcomes) => Ok(outcomes),
+            Some(mut outcomes) => {
+                // The ledger comes after the last item, so somebody must look at it again.
+                if let Some(last @ Outcome::Done) = outcomes.last_mut().filter(|_| !answer.ended) {
+                    *last = Outcome::Unknown;
+                }
+                Ok(outcomes)
+            }
             None if answer.ended => Ok(Vec::new()),
             None => Err(self.silence(&output, true, true)),
         }

@@ -23,10 +23,10 @@ remove_home() {
   rm -f -- "$home/ledger.json" && flush "$home"
   rm -f -- "$home/undo.sh" "$home/epoch" "$home/.epoch" "$home/restore.log" "$home/made"
   rm -rf -- "$parent.new"
-  rmdir "$home" 2>/dev/null || return 0
-  if [ -e "$parent/.made" ] && set +f && [ "$(echo "$parent"/*)" = "$parent/*" ]; then
-    rm -f -- "$parent/.made"
-    rmdir "$parent"
+  [ ! -d "$home" ] || rmdir "$home" 2>/dev/null || return 0
+  # In one step: without its mark nobody would dare to remove it.
+  if set +f && [ "$(echo "$parent"/* "$parent"/.[!.]*)" = "$parent/* $parent/.made" ]; then
+    mv "$parent" "$parent.new" && rm -rf -- "$parent.new"
   fi
   flush "${parent%/*}"
 }
