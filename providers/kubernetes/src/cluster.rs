@@ -25,6 +25,8 @@ use tune_core::text::visible;
 
 use crate::collection::Collection;
 use crate::failure::Failure;
+use crate::managers::{self, TUNE};
+use crate::object::LEDGER;
 use crate::settings::Settings;
 use crate::stored::Stored;
 
@@ -32,6 +34,8 @@ use crate::stored::Stored;
 const PART: u32 = 2000;
 /// How many requests are under way at once.
 const SIDE_BY_SIDE: usize = 32;
+/// How often fields are given back while a controller keeps writing the status.
+const GIVE_BACK: usize = 30;
 /// How far back the log of a container is read, in seconds.
 const LATELY: u32 = 600;
 /// How long a command in a container may take. A node that is away would take much longer to say so.
@@ -235,18 +239,59 @@ impl Cluster {
 
     /// Brings an object from one form into another. The server refuses it if the object is not in the first one any more.
     pub(crate) async fn change(&self, of: &Collection, from: &Json, to: &Json) -> Result<(), Failure> {
-        let metadata = &from["metadata"];
-        let mut patch = json_patch::diff(from, to);
-        // An old version is a conflict, where a failed `test` would be an invalid request without a reason.
-        let version =
-            json!([{ "op": "replace", "path": "/metadata/resourceVersion", "value": metadata["resourceVersion"] }]);
-        patch.0.extend(json_patch::Patch::deserialize(version).map(|version| version.0).unwrap_or_default());
-        let parameters = PatchParams { field_manager: Some("tune".to_owned()), ..PatchParams::default() };
+        let patch = json_patch::diff(from, to);
+        // Nobody else wants our annotations, so they may be ours until the last one goes.
+        let is_note = to["metadata"]["annotations"][LEDGER].is_string()
+            && patch.0.iter().all(|step| step.path().as_str().starts_with("/metadata/annotations"));
+        let before = if is_note { None } else { Some(self.with_managers(of, from).await?) };
+        let written = self.patch(of, from, json!(patch)).await.map_err(|failure| failure.about(to))?;
+        if let Some(before) = before {
+            // The change is made. What could not be given back now is with the next one.
+            let _ = self.give_back(of, &before, &written).await;
+        }
+        Ok(())
+    }
+
+    /// Gives every field back to whoever had it before a write.
+    async fn give_back(&self, of: &Collection, before: &Json, written: &Json) -> Result<(), Failure> {
+        let mut now = written.clone();
+        for _ in 0..GIVE_BACK {
+            let all = managers::given_back(managers::of(before), managers::of(written), managers::of(&now));
+            if all == managers::of(&now) {
+                break;
+            }
+            // An empty list would count as no change.
+            let all = if all.is_empty() { json!([{}]) } else { json!(all) };
+            match self.patch(of, &now, json!([{ "op": "add", "path": "/metadata/managedFields", "value": all }])).await
+            {
+                Err(Failure::Status { code: 409, .. }) => now = self.with_managers(of, written).await?,
+                answer => return answer.map(drop),
+            }
+        }
+        Ok(())
+    }
+
+    /// Reads the metadata of an object again, with who wrote which field.
+    async fn with_managers(&self, of: &Collection, object: &Json) -> Result<Json, Failure> {
+        let request = Request::new(of.path(object["metadata"]["namespace"].as_str()));
+        self.send(request.get_metadata(object["metadata"]["name"].as_str().unwrap_or_default(), &GetParams::default()))
+            .await
+    }
+
+    /// Sends the steps of a JSON patch for an object in the version in which it was read, and returns what it is then.
+    async fn patch(&self, of: &Collection, object: &Json, mut steps: Json) -> Result<Json, Failure> {
+        let metadata = &object["metadata"];
+        if let Some(steps) = steps.as_array_mut() {
+            // An old version is a conflict, where a failed `test` would be an invalid request without a reason.
+            steps.push(
+                json!({ "op": "replace", "path": "/metadata/resourceVersion", "value": metadata["resourceVersion"] }),
+            );
+        }
+        let patch = json_patch::Patch::deserialize(steps).expect("these are steps of a patch");
+        let parameters = PatchParams { field_manager: Some(TUNE.to_owned()), ..PatchParams::default() };
         let request = Request::new(of.path(metadata["namespace"].as_str()));
-        let name = metadata["name"].as_str().unwrap_or_default();
-        let answer: Result<Json, Failure> =
-            self.send(request.patch(name, &parameters, &Patch::<()>::Json(patch))).await;
-        answer.map(drop).map_err(|failure| failure.about(to))
+        self.send(request.patch(metadata["name"].as_str().unwrap_or_default(), &parameters, &Patch::<()>::Json(patch)))
+            .await
     }
 
     /// Makes an object. The server refuses it if there is one already.
@@ -255,7 +300,7 @@ impl Cluster {
         let api = if of.group.is_empty() { of.version.clone() } else { format!("{}/{}", of.group, of.version) };
         object["apiVersion"] = json!(api);
         object["kind"] = json!(of.kind);
-        let parameters = PostParams { field_manager: Some("tune".to_owned()), ..PostParams::default() };
+        let parameters = PostParams { field_manager: Some(TUNE.to_owned()), ..PostParams::default() };
         let request = Request::new(of.path(object["metadata"]["namespace"].as_str()));
         let answer: Result<Json, Failure> =
             self.send(request.create(&parameters, object.to_string().into_bytes())).await;

@@ -20,6 +20,7 @@ mod helm;
 mod key_secret;
 mod maker;
 mod makers;
+mod managers;
 mod names;
 mod object;
 mod objects;
