@@ -117,6 +117,11 @@ impl Nodes {
         self.world.with(self.address(node)?, crate::world::Node::reboot)
     }
 
+    /// Gives a node another identity, as a new installation does.
+    pub fn reinstall(&self, node: &str) -> io::Result<()> {
+        self.world.with(self.address(node)?, |node, _| node.machine_id = crate::world::random::uuid().replace('-', ""))
+    }
+
     fn address(&self, node: &str) -> io::Result<&str> {
         self.world.address(node).ok_or_else(|| io::Error::other(format!("there is no node {node}")))
     }

@@ -36,7 +36,11 @@ pub(super) async fn client(kubeconfig: &Path) -> io::Result<Client> {
 }
 
 pub(super) async fn ask(client: &Client, method: &str, path: &str, body: Option<&Json>) -> Result<Json, kube::Error> {
-    let content = if method == "PATCH" { "application/merge-patch+json" } else { "application/json" };
+    let (method, content) = match method {
+        "APPLY" => ("PATCH", "application/apply-patch+yaml"),
+        "PATCH" => (method, "application/merge-patch+json"),
+        _ => (method, "application/json"),
+    };
     let request = http::Request::builder().method(method).uri(path).header("content-type", content);
     let request = request.body(body.map(Json::to_string).unwrap_or_default().into_bytes());
     let answer = client.request(request.map_err(kube::Error::HttpError)?);

@@ -289,7 +289,7 @@ pub fn get(cluster: &Cluster, path: &str) -> io::Result<Json> {
     kubelets::once(&cluster.kubeconfig(ADMIN), "GET", path, None)
 }
 
-/// Sends an object, for tests: `POST` makes one, `PATCH` merges, `DELETE` removes.
+/// Sends an object, for tests: `POST` makes one, `PATCH` merges, `APPLY` is a server-side apply, `DELETE` removes.
 pub fn send(cluster: &Cluster, method: &str, path: &str, object: &Json) -> io::Result<Json> {
     kubelets::once(&cluster.kubeconfig(ADMIN), method, path, Some(object))
 }

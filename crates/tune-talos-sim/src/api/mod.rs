@@ -4,7 +4,7 @@ mod apply;
 mod resources;
 
 pub(crate) use apply::{Applied, ApplyMode, Request};
-pub(crate) use resources::{Definition, Resource, definition, list};
+pub(crate) use resources::{Definition, Resource, definition, following, list};
 
 use std::fmt;
 use std::io;
@@ -129,6 +129,7 @@ impl Session {
                     Err(Status::new("Unknown", "path must be a regular file"))
                 }
                 Some(parameter) => node.kernel.read(parameter).map(|value| format!("{value}\n")).ok_or_else(missing),
+                None if path == "/etc/machine-id" => Ok(node.machine_id.clone()),
                 None if path == "/proc/mounts" => Ok(include_str!("mounts.txt").to_owned()),
                 None => Err(missing()),
             }

@@ -133,6 +133,13 @@ pub(crate) fn list(
     })
 }
 
+/// Returns the version of the running configuration that follows one, once there is one.
+pub(crate) fn following(session: &Session, node: &Node, version: u64) -> Option<Resource> {
+    let mut node = node.clone();
+    node.active = session.world.text(&node, version + 1)?;
+    machine_configs(&node, node.booted).pop()
+}
+
 impl Resource {
     pub(crate) fn version(&self) -> u64 {
         self.stamp.version

@@ -1,4 +1,8 @@
-//! `get`: resources as a table, YAML, JSON or a part of them.
+//! `get`: resources as a table, YAML, JSON or a part of them. Only the running configuration can be watched.
+
+use std::os::unix::process::parent_id;
+use std::thread;
+use std::time::Duration;
 
 use super::{Exit, Talosctl, table};
 use crate::api::{self, Definition, Resource};
@@ -38,6 +42,7 @@ impl Talosctl<'_, '_> {
         let nodes = self.nodes()?;
         let session = self.session().map_err(Exit::Error)?;
         let id = self.options.arguments.get(1).map(String::as_str);
+        let is_watched = self.options.has("watch") && id == Some("v1alpha1");
         let refuse = |error: api::Status| Exit::Error(error.to_string());
         // The first node says what the type is.
         if let Some(node) = nodes.first() {
@@ -57,6 +62,17 @@ impl Talosctl<'_, '_> {
         }
         let text = render(&output, definition, &found).map_err(Exit::Error)?;
         self.print(&text)?;
+        if let ([(address, first)], true) = (&found[..], is_watched) {
+            let (node, mut version, parent) = (session.look(address).map_err(refuse)?, first.version(), parent_id());
+            while parent_id() == parent && parent != 1 {
+                self.call.stdout.flush()?;
+                thread::sleep(Duration::from_millis(10));
+                if let Some(next) = api::following(&session, &node, version) {
+                    version = next.version();
+                    self.print(&render(&output, definition, &[(address.clone(), next)]).map_err(Exit::Error)?)?;
+                }
+            }
+        }
         match (errors.is_empty(), self.release) {
             (true, _) => Ok(()),
             (false, Release::V14) => Err(Exit::Error(errors.join("\n"))),

@@ -4,7 +4,7 @@ mod clock;
 mod kernel;
 mod kubelet;
 mod node;
-mod random;
+pub(crate) mod random;
 mod resource;
 
 use std::collections::BTreeMap;
@@ -145,9 +145,22 @@ impl World {
         let mut node: Node = load(&path)?;
         let now = self.clock.now();
         node.advance(now);
+        let version = node.active.stamp.version;
         let result = action(&mut node, now);
+        if node.active.stamp.version != version {
+            self.store(&self.text_file(&node, node.active.stamp.version), &node.active)?;
+        }
         self.store(&path, &node)?;
         Ok(result)
+    }
+
+    /// Returns a version of a node's running configuration, once there is one. A watch must miss none.
+    pub(crate) fn text(&self, node: &Node, version: u64) -> Option<Stored> {
+        load(&self.text_file(node, version)).ok()
+    }
+
+    fn text_file(&self, node: &Node, version: u64) -> PathBuf {
+        self.folder.join(format!("{}-{version}.json", node.boot_id))
     }
 
     /// Returns a node as it is at this moment.

@@ -24,6 +24,7 @@ pub(crate) struct Node {
     pub(crate) persistent: Stored,
     tried: Option<Tried>,
     pub(crate) power: Power,
+    pub(crate) machine_id: String,
     pub(crate) boot_id: String,
     pub(crate) booted: Moment,
     /// A configuration was applied with a reboot; until then nothing else is taken.
@@ -73,6 +74,7 @@ impl Node {
             persistent: stored,
             tried: None,
             power: Power::Up,
+            machine_id: random::uuid().replace('-', ""),
             boot_id: random::uuid(),
             booted: now,
             is_rebooting: false,
