@@ -12,10 +12,10 @@ use tune_testkit::{require_tier, skip_unless};
 use crate::kubernetes::{assert_contains, cluster, project};
 use crate::support::root;
 
-const CONFIG: &str = "/api/v1/namespaces/kube-system/configmaps/cilium-config";
+pub(crate) const CONFIG: &str = "/api/v1/namespaces/kube-system/configmaps/cilium-config";
 const RELEASE: &str = "/apis/helm.toolkit.fluxcd.io/v2/namespaces/kube-system/helmreleases/cilium";
 
-fn cilium() -> MutexGuard<'static, bool> {
+pub(crate) fn cilium() -> MutexGuard<'static, bool> {
     static IS_MADE: Mutex<bool> = Mutex::new(false);
     let mut is_made = IS_MADE.lock().unwrap_or_else(PoisonError::into_inner);
     if !*is_made {
@@ -72,7 +72,10 @@ fn row_4_22_putting_back_restarts_the_agents_too() {
         &project.run(&["plan", "-detailed-exitcode"]).code(0).stdout,
         &["Flux does not upgrade the HelmRelease"],
     );
-    project.run(&["destroy", "-auto-approve"]).code(0);
+    assert_contains(
+        &project.run(&["destroy", "-auto-approve"]).code(0).stdout,
+        &["forgets the connections of its node"],
+    );
     assert_eq!(stored(), before);
     assert!(second.iter().zip(&agents()).all(|(one, other)| one.1 != other.1));
 }

@@ -251,9 +251,8 @@ fn a_workload_that_goes_in_the_middle_is_not_waited_for() {
     let failed = own.run(&["apply", "-auto-approve"]).code(4);
     assert_contains(&failed.stdout, &["deployment/gone/web failed: `kubernetes`: deployments.apps \"web\" not found"]);
     drop(somebody);
-    let left = own.run(&["destroy", "-auto-approve"]).code(5);
-    assert_contains(&left.stdout, &["the cluster has no Deployment `web`", "`tune state rm` forgets one"]);
-    own.run(&["state", "rm", "kubernetes_workload.web"]).code(0);
+    let left = own.run(&["destroy", "-auto-approve"]).code(0);
+    assert_contains(&left.stdout, &["the cluster has no Deployment `web`", "It is forgotten"]);
 }
 
 /// Nobody could wait for these pods: the way back must not either.

@@ -25,3 +25,4 @@ mod talos;
 mod testing;
 mod tidy;
 mod tools;
+mod way_back;

@@ -114,6 +114,53 @@ fn row_4_15_what_is_mounted_counts_and_not_what_the_volume_says() {
     scale(1);
     let plan = project.run(&["plan", "-detailed-exitcode"]).code(0).stdout;
     assert!(!plan.contains("stays mounted"), "{plan}");
+    // The way back takes the same, and is owed until then, in every checkout.
+    for project in [&project, &self::project(&text(&[&a], "actimeo = 30", ""))] {
+        let said = project.run(&["destroy", "-auto-approve"]).code(5).stdout;
+        assert_contains(&said, &["stays mounted with `actimeo=30` on node-"]);
+        assert_eq!(volume(&a)["spec"]["mountOptions"], json!(OPTIONS));
+    }
+    scale(0);
+    wait_until("it is unmounted", || !project.run(&["plan", "-destroy"]).code(0).stdout.contains("stays mounted"));
+    project.run(&["destroy", "-auto-approve"]).code(0);
+    assert_eq!(volume(&a)["metadata"]["annotations"]["tune/ledger"], Json::Null);
+}
+
+/// Somebody's own pod uses the volume: first before the plan, then from the moment in which the program stops.
+#[test]
+fn a_pod_that_holds_the_share_is_named_and_nothing_stays_stopped() {
+    skip_unless!(missing());
+    let (a, _) = make("held");
+    let configuration = text(&[&a], "actimeo = 30", NOW);
+    let project = project(&configuration);
+    project.run(&["apply", "-auto-approve"]).code(0);
+    // Its consent outlives the block.
+    let project = project.file("main.tune.hcl", configuration.split("resource").next().unwrap());
+    let pods = "/api/v1/namespaces/held/pods";
+    let own = get(cluster(), pods).unwrap()["items"][0].take();
+    let debug = json!({ "metadata": { "name": "debug" }, "spec": own["spec"] });
+    let remove = || {
+        send(cluster(), "DELETE", &format!("{pods}/debug"), &json!({})).unwrap();
+        wait_until("it is gone", || get(cluster(), &format!("{pods}/debug")).is_err());
+    };
+    send(cluster(), "POST", pods, &debug).unwrap();
+    assert_contains(&project.run(&["destroy", "-auto-approve"]).code(1).stderr, &["debug` uses the volume"]);
+    remove();
+
+    let own = format!("{pods}/{}", own["metadata"]["name"].as_str().unwrap());
+    let hold = |by: Json| send(cluster(), "PATCH", &own, &json!({ "metadata": { "finalizers": by } })).unwrap();
+    let has = |replicas: u32| deployment("held", &a)["spec"]["replicas"] == replicas;
+    hold(json!(["a.example/hold"]));
+    thread::scope(|scope| {
+        let run = scope.spawn(|| project.run(&["destroy", "-auto-approve"]).code(3).stdout);
+        wait_until("it is stopped", || has(0));
+        send(cluster(), "POST", pods, &debug).unwrap();
+        wait_until("it is started", || has(1));
+        remove();
+        hold(Json::Null);
+        assert_contains(&run.join().unwrap(), &["debug` keeps the share mounted"]);
+    });
+    assert_eq!(deployment("held", &a)["status"]["availableReplicas"], 1);
 }
 
 /// The server does not speak this version, so the first pod stays in ContainerCreating.
@@ -127,8 +174,10 @@ fn a_share_that_cannot_be_mounted_is_mounted_as_before() {
     assert_contains(&said, &["Operation not supported"]);
     assert_eq!(volume(&a)["spec"], before);
     for name in [&a, &b] {
-        wait_until("it runs again", || deployment("refused", name)["status"]["availableReplicas"] == 1);
+        assert_eq!(deployment("refused", name)["status"]["availableReplicas"], 1);
     }
+    // Nothing is owed for it.
+    assert_contains(&project.run(&["plan", "-destroy"]).code(0).stdout, &["Nothing is recorded"]);
 }
 
 /// Whoever was stopped starts again with the next command, even if `tune` was killed.

@@ -1,11 +1,14 @@
 //! One setting on each sort of system, for tests of what must hold on all of them.
 
+mod numbers;
+
 use serde_json::{Value as Json, json};
 use tokio::runtime::Runtime;
 use tune_lab::kubernetes::{get, make_kind, missing, send};
 use tune_talos_sim::Release;
 use tune_testkit::lab::{Lab, Tier};
 
+pub(crate) use self::numbers::{cilium, class, zfs};
 use crate::kubernetes::{self, cluster, make_web};
 use crate::support::Project;
 use crate::talos::{self as nodes, Cluster};
@@ -29,6 +32,18 @@ pub(crate) trait System {
     /// Returns everything that `tune` keeps there.
     fn traces(&self) -> String {
         self.ledger()
+    }
+    /// Returns the value, and whatever else a stranger could see.
+    fn in_sight(&self) -> (String, String) {
+        (self.value(), self.traces())
+    }
+    /// Changes the value as its owner does.
+    fn upgrade(&self, value: &str) {
+        self.set(value);
+    }
+    /// Puts another one of the same name in its place, with this value. Returns whether that is a whole machine.
+    fn make_anew(&self, _: &str) -> bool {
+        unimplemented!("{} is in no random program", self.name())
     }
     /// Returns whether others than root can read that.
     fn is_read_by_others(&self) -> bool {
@@ -116,6 +131,14 @@ impl System for Host {
         self.0.host("fawn").exec("find /var/lib/tune /etc/sysctl.d/*tune* 2>/dev/null; true").success()
     }
 
+    fn make_anew(&self, value: &str) -> bool {
+        let script = "rm -rf /var/lib/tune /run/tune /etc/sysctl.d/*tune* /etc/ssh/*.pub; \
+                      tr -d - </proc/sys/kernel/random/uuid >/etc/machine-id";
+        self.0.host("fawn").exec(script).success();
+        self.set(value);
+        true
+    }
+
     fn is_read_by_others(&self) -> bool {
         false
     }
@@ -159,6 +182,15 @@ impl System for Talos {
         self.0.patch(NODE, "--mode=no-reboot", &patch.to_string());
     }
 
+    fn make_anew(&self, value: &str) -> bool {
+        if !self.ledger().is_empty() {
+            self.0.patch(NODE, "--mode=no-reboot", "machine: {nodeAnnotations: {$patch: delete}}");
+        }
+        self.0.nodes().reinstall(NODE).unwrap();
+        self.set(value);
+        true
+    }
+
     fn ledger(&self) -> String {
         self.line("tune/ledger")
     }
@@ -174,25 +206,32 @@ pub(crate) struct Object {
     pub(crate) namespace: String,
     pub(crate) path: String,
     is_custom: bool,
+    /// What its owner has of it.
+    manifest: Json,
 }
 
 pub(crate) fn workload(test: &str) -> Result<Object, String> {
     missing()?;
     let namespace = format!("w-{}", test.replace('_', "-"));
     make_web(&namespace, &json!({}));
-    Ok(Object { path: kubernetes::path("deployments", &namespace, "web"), namespace, is_custom: false })
+    let path = kubernetes::path("deployments", &namespace, "web");
+    let spec = get(cluster(), &path).unwrap()["spec"].take();
+    let manifest =
+        json!({ "apiVersion": "apps/v1", "kind": "Deployment", "metadata": { "name": "web" }, "spec": spec });
+    Ok(Object { path, namespace, is_custom: false, manifest })
 }
 
 pub(crate) fn custom(test: &str) -> Result<Object, String> {
     static KIND: std::sync::Once = std::sync::Once::new();
     missing()?;
     KIND.call_once(|| make_kind(cluster(), "a.example", "v1", "Thing").unwrap());
-    let namespace = format!("c-{}", test.replace('_', "-"));
+    let namespace = format!("c-{}", test.replace('_', "--"));
     send(cluster(), "POST", "/api/v1/namespaces", &json!({ "metadata": { "name": namespace } })).unwrap();
     let all = format!("/apis/a.example/v1/namespaces/{namespace}/things");
-    let thing = json!({ "apiVersion": "a.example/v1", "kind": "Thing", "metadata": { "name": "web" }, "spec": {} });
+    let thing =
+        json!({ "apiVersion": "a.example/v1", "kind": "Thing", "metadata": { "name": "web" }, "spec": { "url": "" } });
     send(cluster(), "POST", &all, &thing).unwrap();
-    Ok(Object { path: format!("{all}/web"), namespace, is_custom: true })
+    Ok(Object { path: format!("{all}/web"), namespace, is_custom: true, manifest: thing })
 }
 
 impl Object {
@@ -225,7 +264,7 @@ impl System for Object {
     }
 
     fn value(&self) -> String {
-        self.stored().pointer(self.pointer()).and_then(Json::as_str).unwrap().to_owned()
+        self.stored().pointer(self.pointer()).and_then(Json::as_str).unwrap_or_default().to_owned()
     }
 
     fn set(&self, value: &str) {
@@ -249,6 +288,32 @@ impl System for Object {
             .unwrap();
     }
 
+    fn in_sight(&self) -> (String, String) {
+        let stored = self.stored();
+        let managers =
+            stored["metadata"]["managedFields"].as_array().unwrap().iter().filter(|it| it["subresource"].is_null());
+        let managers: Vec<_> = managers.map(|it| [&it["manager"], &it["fieldsV1"]]).collect();
+        let notes = stored["metadata"]["annotations"].to_string().contains("tune/");
+        (self.value(), json!([stored["spec"], managers, notes, self.traces()]).to_string())
+    }
+
+    /// On the server's side and without force, as Helm 4 does.
+    fn upgrade(&self, value: &str) {
+        let mut object = self.manifest.clone();
+        *object.pointer_mut(self.pointer()).unwrap() = json!(value);
+        send(cluster(), "APPLY", &format!("{}?fieldManager=kubectl", self.path), &object).unwrap();
+        self.set(value);
+    }
+
+    fn make_anew(&self, value: &str) -> bool {
+        send(cluster(), "DELETE", &self.path, &json!({})).unwrap();
+        for all in ["/apis/apps/v1/namespaces/_/replicasets", "/api/v1/namespaces/_/pods"] {
+            send(cluster(), "DELETE", &all.replace('_', &self.namespace), &json!({})).unwrap();
+        }
+        self.upgrade(value);
+        false
+    }
+
     fn traces(&self) -> String {
         let secrets = get(cluster(), &format!("/api/v1/namespaces/{}/secrets", self.namespace)).unwrap();
         secrets["items"].as_array().unwrap().iter().map(Json::to_string).chain([self.ledger()]).collect()
@@ -265,6 +330,7 @@ pub(crate) struct Proxmox {
 pub(crate) fn proxmox(_: &str) -> Result<Proxmox, String> {
     let runtime = Runtime::new().unwrap();
     let cluster = tune_pve_sim::Cluster::builder().plain_http().user("root@pam", "the password");
+    let cluster = cluster.storage("imgs", "images").volume("imgs:100/vm-100-disk-1.raw", 1 << 30);
     let cluster = cluster.vm(100, "pve1", "args: -S\ncipassword: canary-of-cloud-init\nname: it\n");
     Ok(Proxmox { running: runtime.block_on(cluster.start()).unwrap(), _runtime: runtime })
 }
@@ -311,6 +377,12 @@ impl System for Proxmox {
 
     fn set_ledger(&self, text: &str) {
         self.set_line("#", text);
+    }
+
+    fn make_anew(&self, value: &str) -> bool {
+        let uuid = format!("{}-0000-4000-8000-000000000000", format!("{:02x}", value.len()).repeat(4));
+        self.running.control().write_config(100, &format!("args: {value}\nname: it\nsmbios1: uuid={uuid}\n"));
+        false
     }
 
     fn needs_key(&self) -> bool {

@@ -67,7 +67,7 @@ impl Cluster {
         vec![cluster]
     }
 
-    fn programs(&self) -> PathBuf {
+    pub(crate) fn programs(&self) -> PathBuf {
         self.folder.path().join("bin")
     }
 

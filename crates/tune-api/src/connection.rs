@@ -32,13 +32,21 @@ pub struct Api<O: Objects> {
     epochs: Epochs<O::Id>,
     /// What each object was last seen to carry.
     carried: Mutex<BTreeMap<O::Id, Carried>>,
+    /// The same when it was first read, which is what the plan has heard.
+    first: Mutex<BTreeMap<O::Id, Carried>>,
     followed: Followed,
 }
 
 impl<O: Objects> Api<O> {
     /// Returns the connection; nothing is sent yet.
     pub fn new(objects: O) -> Self {
-        Self { objects, epochs: Epochs::default(), carried: Mutex::default(), followed: Followed::default() }
+        Self {
+            objects,
+            epochs: Epochs::default(),
+            carried: Mutex::default(),
+            first: Mutex::default(),
+            followed: Followed::default(),
+        }
     }
 }
 
@@ -108,10 +116,15 @@ impl<O: Objects> Api<O> {
         let ledgers: BTreeMap<&O::Id, &Ledgers> = read.chain(&others).collect();
         found.facts.ledgers = Some(claims::whole(ledgers.values().copied()));
         found.facts.unusable.extend(ledgers.values().flat_map(|ledgers| ledgers.unusable()).chain(unread));
-        let mut carried = self.carried();
+        for (id, object) in &found.objects {
+            let uid = object.as_ref().ok().and_then(|object| objects.uid(object));
+            found.facts.objects.insert(claims::prefix(id), uid.map(str::to_owned));
+        }
+        let (mut carried, mut first) = (self.carried(), self.first.lock().unwrap_or_else(PoisonError::into_inner));
         for (id, ledgers) in ledgers {
             let of_state = |ledger: &Ledger| (ledger.lineage.clone(), Some(ledger.clone()));
             carried.insert(id.clone(), ledgers.each().map(of_state).collect());
+            first.entry(id.clone()).or_insert_with(|| carried[id].clone());
         }
         let item = |kind: &str, key: &ItemKey| {
             let id = objects.object_of(kind, key)?;
@@ -159,7 +172,12 @@ impl<O: Objects> Api<O> {
                 Err(failure) => {
                     let at = format!("in {} of {} {id}", O::FIELD.name, O::FIELD.noun);
                     let message = format!("{at} cannot be read: {}", failure.text());
-                    unread.push(Unusable { lineage: "?".to_owned(), message });
+                    unread.push(Unusable {
+                        lineage: "?".to_owned(),
+                        message,
+                        object: claims::prefix(&id),
+                        ..Unusable::default()
+                    });
                 }
             }
         }
@@ -186,7 +204,7 @@ impl<O: Objects> Api<O> {
         let written = join_all(groups.iter().map(|(id, groups)| async move {
             let seen = self.carried().get(id).cloned();
             let claims = Claims::of(batch, &claims::prefix(id), seen, may_carry.contains(id));
-            let mut writer = Writer { objects: &self.objects, id, claims };
+            let mut writer = Writer { objects: &self.objects, id, claims, first: self.first(id, &batch.lineage) };
             let mut written = Vec::new();
             for items in groups.values() {
                 written.push(writer.write(items, limit).await);
@@ -219,6 +237,11 @@ impl<O: Objects> Api<O> {
         self.carried.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    fn first(&self, id: &O::Id, lineage: &str) -> Entries {
+        let first = self.first.lock().unwrap_or_else(PoisonError::into_inner);
+        first.get(id).and_then(|of| Some(of.get(lineage)?.as_ref()?.entries.clone())).unwrap_or_default()
+    }
+
     fn carries(&self, id: &O::Id, lineage: &str, ledger: Option<Ledger>) {
         self.carried().entry(id.clone()).or_default().insert(lineage.to_owned(), ledger);
     }
@@ -248,8 +271,13 @@ impl<O: Objects> Api<O> {
         }
         let may_carry = self.may_carry(batch, stale.keys().cloned().collect()).await;
         stale.retain(|id, _| may_carry.contains(id));
-        let tidied =
-            stale.iter().map(|(id, ledger)| async move { (id, write::tidy(&self.objects, id, ledger, limit).await) });
+        let tidied = stale.iter().map(|(id, ledger)| async move {
+            (
+                id,
+                write::tidy(&self.objects, id, ledger, (&batch.ledger.entries, &self.first(id, &batch.lineage)), limit)
+                    .await,
+            )
+        });
         for (id, answer) in join_all(tidied).await {
             match answer {
                 Ok(ledger) => self.carries(id, &batch.lineage, Some(ledger)),

@@ -7,9 +7,12 @@
 use std::fmt::Display;
 
 use tune_core::ledger::{Ledger, LedgerEntry, Unusable, text};
-use tune_core::text::visible;
+use tune_core::text::{is_nearly, visible};
 
 use crate::claims::{part, prefix, same};
+
+/// What only a ledger has.
+const MARK: &str = "\"entries\":[{\"kind\":";
 
 /// A text field of every object of an API.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -46,8 +49,8 @@ pub struct Ledgers {
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Line {
     text: String,
-    /// What it says, or what is wrong with it, as it goes on after the ledger's name.
-    ledger: Result<Ledger, String>,
+    /// What it says, or what is wrong with it.
+    ledger: Result<Ledger, Box<Unusable>>,
 }
 
 /// The field would be longer than the API takes.
@@ -67,7 +70,9 @@ impl Ledgers {
     pub fn read(field: &'static Field, id: impl Display, uid: Option<String>, whole: Option<&str>) -> Self {
         let whole = whole.map(str::to_owned);
         let mut found = Self { field, id: id.to_string(), uid, text: whole.clone(), whole, lines: Vec::new() };
-        if let Some(stored) = found.whole.as_deref().filter(|whole| whole.contains(field.beginning)) {
+        if let Some(stored) =
+            found.whole.as_deref().filter(|whole| whole.contains(field.beginning) || whole.contains(MARK))
+        {
             let (mut lines, mut text) = (Vec::new(), Vec::new());
             for line in stored.split('\n') {
                 match found.line_of(line) {
@@ -98,21 +103,18 @@ impl Ledgers {
 
     /// Returns what the object carries and nobody can read.
     pub fn unusable(&self) -> impl Iterator<Item = Unusable> {
-        self.lines.iter().filter_map(|line| {
-            let error = line.ledger.as_ref().err()?;
-            // A damaged line may still say whose it is.
-            let lineage = line.text.split_once("\"lineage\":\"").and_then(|(_, rest)| rest.split('"').next());
-            let Field { name, noun, .. } = self.field;
-            let message = format!("in {name} of {noun} {} {}", self.id, visible(error, 300));
-            Some(Unusable { lineage: visible(lineage.unwrap_or("?"), 128), message })
-        })
+        self.lines.iter().filter_map(|line| Some(Unusable::clone(line.ledger.as_ref().err()?)))
+    }
+
+    /// Returns what a copy of the object does not have.
+    pub fn uid(&self) -> Option<&str> {
+        self.uid.as_deref()
     }
 
     /// Returns the whole field with this ledger in it and `text` as what people wrote. Lines of other states stay, and so does
     /// everything where it says all that already. `None` is an empty field.
     pub fn with(&self, text: Option<&str>, ledger: &Ledger) -> Result<Option<String>, NoRoom> {
-        let (own, others): (Vec<&Line>, Vec<&Line>) =
-            self.lines.iter().partition(|line| line.belongs_to(&ledger.lineage));
+        let (own, others): (Vec<&Line>, Vec<&Line>) = self.lines.iter().partition(|line| line.gives_way_to(ledger));
         let is_there = match own.as_slice() {
             [] => ledger.entries.is_empty(),
             [line] => line.ledger.as_ref().is_ok_and(|there| same(there, ledger)),
@@ -142,35 +144,51 @@ impl Ledgers {
     }
 
     /// Returns what a line says of this object; `None` if it is somebody else's line, or about another object.
-    fn line_of(&self, line: &str) -> Option<Result<Ledger, String>> {
-        let (name, json) = line.trim().strip_prefix(self.field.beginning)?.split_once(": ").unwrap_or_default();
-        let (id, uid) = name.split_once(" (").map_or((name, None), |(id, uid)| (id, uid.strip_suffix(')')));
-        if id.is_empty() {
-            return Some(Err("is damaged: it does not say what it is about".to_owned()));
-        }
-        if id != self.id {
+    fn line_of(&self, line: &str) -> Option<Result<Ledger, Box<Unusable>>> {
+        // A wrong letter may stand anywhere, so two things tell that a line is ours, and two what it is about.
+        let named = line.trim().strip_prefix(self.field.beginning).map(|rest| rest.split([' ', ':']).next());
+        if named.is_none() && !line.contains(MARK) {
             return None;
         }
         let prefix = prefix(&self.id);
-        // Whoever cut the end off left the rest whole.
-        let json = json.strip_suffix(self.field.end).unwrap_or(json);
-        let ledger = match text::from_json(json.as_bytes()) {
-            Ok(ledger) => part(&ledger, &prefix),
-            Err(error) => return Some(Err(error.to_string())),
-        };
+        if named.flatten().is_none_or(|id| !id.is_empty() && id != self.id)
+            && !line.contains(&format!("\"key\":\"{prefix}"))
+        {
+            return None;
+        }
+        let (head, rest) = line.split_at(line.find('{').unwrap_or(0));
         // One that is itself managed is another one now.
-        let uid_item = self.field.uid_item.map(|item| format!("{prefix}{item}"));
-        let is_managed = uid_item.is_some_and(|item| ledger.entries.keys().any(|(_, key)| key.0 == item));
-        let is_copy = uid.is_some_and(|uid| self.uid.as_deref().is_some_and(|own| own != uid));
-        (is_managed || !is_copy).then_some(Ok(ledger))
+        let is_managed = self.field.uid_item.is_some_and(|item| rest.contains(&format!("\"{prefix}{item}\"")));
+        let uid = head.rsplit_once(" (").and_then(|(_, rest)| Some(rest.split_once(')')?.0));
+        if !is_managed && uid.zip(self.uid()).is_some_and(|(uid, own)| !is_nearly(uid, own)) {
+            return None;
+        }
+        // Whoever cut the end off left the rest whole.
+        let json = rest.rfind('}').map_or(rest, |end| &rest[..=end]);
+        Some(text::from_json(json.as_bytes()).map(|ledger| part(&ledger, &prefix)).map_err(|error| {
+            let mut remains = text::salvage(line.as_bytes(), &error);
+            remains.ledger = part(&remains.ledger, &prefix);
+            if remains.ledger.lineage.is_empty()
+                || !remains.ledger.lineage.bytes().all(|c| c.is_ascii_alphanumeric() || c == b'-')
+            {
+                "unknown".clone_into(&mut remains.ledger.lineage);
+            }
+            let Field { name, noun, .. } = self.field;
+            let message = format!("in {name} of {noun} {} {}", self.id, visible(&error.to_string(), 300));
+            Box::new(Unusable { lineage: visible(&remains.ledger.lineage, 128), message, object: prefix, remains })
+        }))
     }
 }
 
 impl Line {
-    fn belongs_to(&self, lineage: &str) -> bool {
+    /// A damaged one gives way only to a ledger that says all that it said.
+    fn gives_way_to(&self, ledger: &Ledger) -> bool {
         match &self.ledger {
-            Ok(ledger) => ledger.lineage == lineage,
-            Err(_) => !lineage.is_empty() && self.text.contains(lineage),
+            Ok(there) => there.lineage == ledger.lineage,
+            Err(damaged) => {
+                let is_own = self.text.contains(&ledger.lineage) || !damaged.remains.ledger.entries.is_empty();
+                is_own && damaged.remains.is_covered_by(ledger.entries.keys())
+            }
         }
     }
 }
@@ -265,8 +283,26 @@ mod tests {
         let said: Vec<Unusable> = ledgers.unusable().collect();
         assert_eq!(said[0].lineage, "ours");
         assert!(said[0].message.starts_with("in the notes of VM 107 is damaged: "), "{}", said[0].message);
-        assert_eq!(written(&ledgers, &ledger("theirs", &["1".to_owned()])).unwrap().lines().count(), 3);
+        assert_eq!(written(&ledgers, &ledger("theirs", &[])), Some(damaged));
         assert_eq!(written(&ledgers, &ours), Some(whole));
+    }
+
+    #[test]
+    fn no_wrong_letter_hides_a_line_or_has_it_overwritten() {
+        let of = |text: Option<&str>| Ledgers::read(&NOTES, 107, Some("4fa1-77".to_owned()), text);
+        let ours = ledger("ours", &["1".to_owned(), "2".to_owned()]);
+        let whole = written(&of(None), &ours).unwrap();
+        for at in 0..whole.len() {
+            let damaged = format!("{}Z{}", &whole[..at], &whole[at + 1..]);
+            let ledgers = of(Some(&damaged));
+            let Some(unusable) = ledgers.unusable().next() else {
+                assert_eq!(ledgers.each().next(), Some(&ours), "{damaged}");
+                continue;
+            };
+            assert!(!unusable.remains.ledger.entries.is_empty(), "{damaged}");
+            assert!(written(&ledgers, &ledger("ours", &["1".to_owned()])).unwrap().contains(&damaged));
+            assert_eq!(written(&ledgers, &ours).as_ref(), Some(&whole), "{damaged}");
+        }
     }
 
     #[test]
@@ -289,7 +325,7 @@ mod tests {
         let of = |id: &str, uid: &str, text: Option<&str>| Ledgers::read(&NOTES, id, Some(uid.to_owned()), text);
         let whole = written(&of("107", "a", Some("mine")), &ledger("ours", &["1".to_owned()]));
         assert_eq!(of("107", "a", whole.as_deref()).each().count(), 1);
-        for copy in [of("107", "b", whole.as_deref()), of("108", "a", whole.as_deref())] {
+        for copy in [of("107", "bb", whole.as_deref()), of("108", "a", whole.as_deref())] {
             assert_eq!((copy.each().count(), copy.text()), (0, whole.as_deref()));
         }
     }

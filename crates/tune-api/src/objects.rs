@@ -93,6 +93,11 @@ pub trait Objects: Debug + Sized + Send + Sync + 'static {
     /// Returns the ledgers that an object carries.
     fn ledgers<'o>(&self, object: &'o Self::Object) -> &'o Ledgers;
 
+    /// Returns what tells an object from one that is made later under the same name.
+    fn uid<'o>(&self, object: &'o Self::Object) -> Option<&'o str> {
+        self.ledgers(object).uid()
+    }
+
     /// Returns what brings items into these forms and leaves everything else as it is.
     fn change(&self, object: &Self::Object, items: &[(&ItemName, &Raw)]) -> Self::Change;
 

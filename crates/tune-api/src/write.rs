@@ -32,6 +32,13 @@ pub(crate) struct Item<'a> {
     pub(crate) wanted: &'a BatchItem,
 }
 
+impl Item<'_> {
+    /// So an item is forgotten that has gone with what it was a part of.
+    fn stays_absent(&self) -> bool {
+        self.wanted.change.before == Raw::Absent && self.wanted.change.after == Raw::Absent
+    }
+}
+
 /// What became of one group.
 #[derive(Debug)]
 pub(crate) struct Written {
@@ -47,6 +54,8 @@ pub(crate) struct Writer<'a, O: Objects> {
     pub(crate) id: &'a O::Id,
     /// What the object carries afterwards, if all went well.
     pub(crate) claims: Claims,
+    /// What it carried for this state when it was first read.
+    pub(crate) first: Entries,
 }
 
 enum Attempt<F> {
@@ -101,6 +110,10 @@ impl<O: Objects> Writer<'_, O> {
         let before = match self.objects.look(self.id).await {
             Ok(found) => found,
             Err(failure) if failure.may_pass() => return Attempt::Again(failure),
+            Err(failure) if failure.meaning() == Meaning::Gone && items.iter().all(Item::stays_absent) => {
+                self.claims.now.entries = Entries::default();
+                return Attempt::Over(all(items, &Outcome::Done));
+            }
             Err(failure) => return refused(self.objects.advice(self.id, &failure)),
         };
         if let Err(message) = self.claim(&before, items) {
@@ -155,6 +168,7 @@ impl<O: Objects> Writer<'_, O> {
     fn claim(&mut self, found: &O::Object, items: &[Item<'_>]) -> Result<(), String> {
         let there = self.objects.ledgers(found);
         self.claims.take_in(there);
+        keep_what_is_ours(self.objects, &mut self.claims.now, (&Entries::default(), &self.first), found);
         if let Some(message) = self.claims.overtaken(there) {
             return Err(message);
         }
@@ -195,7 +209,8 @@ impl<O: Objects> Writer<'_, O> {
             return Attempt::Over(outcomes);
         }
         let ledger = self.claims.once_done(items.iter().map(|item| &item.name));
-        let ledger = with_what_still_runs(self.objects, ledger, found);
+        let mut ledger = with_what_still_runs(self.objects, ledger, found);
+        keep_what_is_ours(self.objects, &mut ledger, (&self.claims.now.entries, &self.first), found);
         if self.claims.may_carry {
             let mut change = O::Change::default();
             if let Err(no_room) = self.objects.carry(found, &mut change, &ledger) {
@@ -221,8 +236,10 @@ impl<O: Objects> Writer<'_, O> {
         loop {
             let mut change = self.objects.back(before, &now, &sent);
             if self.claims.may_carry {
+                let mut ledger = self.claims.now.clone();
+                keep_what_is_ours(self.objects, &mut ledger, (&Entries::default(), &self.first), &now);
                 // It was there before, so there is room for it.
-                let _ = self.objects.carry(&now, &mut change, &self.claims.now);
+                let _ = self.objects.carry(&now, &mut change, &ledger);
             }
             if change == O::Change::default() {
                 return (now, sent);
@@ -279,11 +296,12 @@ pub(crate) async fn tidy<O: Objects>(
     objects: &O,
     id: &O::Id,
     ledger: &Ledger,
+    known: (&Entries, &Entries),
     limit: Duration,
 ) -> Result<Ledger, O::Failure> {
     let mut pauses = Pauses::within(limit);
     loop {
-        let failure = match tidy_once(objects, id, ledger).await {
+        let failure = match tidy_once(objects, id, ledger, known).await {
             Err(failure) if failure.meaning() == Meaning::Gone => {
                 return Ok(Ledger { entries: Entries::default(), ..ledger.clone() });
             }
@@ -296,9 +314,15 @@ pub(crate) async fn tidy<O: Objects>(
     }
 }
 
-async fn tidy_once<O: Objects>(objects: &O, id: &O::Id, ledger: &Ledger) -> Result<Ledger, O::Failure> {
+async fn tidy_once<O: Objects>(
+    objects: &O,
+    id: &O::Id,
+    ledger: &Ledger,
+    known: (&Entries, &Entries),
+) -> Result<Ledger, O::Failure> {
     let found = objects.look(id).await?;
-    let ledger = with_what_still_runs(objects, ledger.clone(), &found);
+    let mut ledger = with_what_still_runs(objects, ledger.clone(), &found);
+    keep_what_is_ours(objects, &mut ledger, known, &found);
     let mut change = O::Change::default();
     // What does not fit is written with the next change, or refused there.
     if objects.carry(&found, &mut change, &ledger).is_ok() && change != O::Change::default() {
@@ -320,6 +344,29 @@ fn with_what_still_runs<O: Objects>(objects: &O, mut ledger: Ledger, found: &O::
     ledger
 }
 
+/// Adds the values that another checkout has written meanwhile: each is ours until another one is read back. An item is let go of
+/// on purpose if `known` names it, or if an earlier run left it as it was `first` seen.
+fn keep_what_is_ours<O: Objects>(
+    objects: &O,
+    ledger: &mut Ledger,
+    (known, first): (&Entries, &Entries),
+    found: &O::Object,
+) {
+    let Some(there) = objects.ledgers(found).each().find(|there| there.lineage == ledger.lineage) else { return };
+    for (item, entry) in &there.entries {
+        let (Some(kind), Ok(live)) = (objects.kind(&item.0), objects.item(found, item)) else { continue };
+        let is_live = |raw: &Raw| kind.same(&item.1, &live.raw, raw);
+        let Some(ours) = entry.ours.iter().find(|raw| is_live(raw)) else { continue };
+        let is_new = there.epoch >= ledger.epoch || first.get(item) != Some(entry);
+        let is_news = is_new && !known.contains_key(item) && !entry.original.iter().any(is_live);
+        match ledger.entries.get_mut(item) {
+            Some(next) if !next.forms().any(|raw| raw.is_secret() || is_live(raw)) => next.ours.push(ours.clone()),
+            None if is_news => ledger.entries.insert_mut(item.clone(), entry.clone()),
+            _ => {}
+        }
+    }
+}
+
 fn all(items: &[Item<'_>], outcome: &Outcome) -> Vec<(usize, Outcome)> {
     items.iter().map(|item| (item.index, outcome.clone())).collect()
 }
@@ -337,6 +384,7 @@ fn judge<'a, 'b, O: Objects>(
         let change = &item.wanted.change;
         let outcome = match objects.item(found, &item.name) {
             _ if failed => Outcome::NotTried,
+            Err(_) if item.stays_absent() => Outcome::Done,
             Err(why) => Outcome::Refused { message: why.message },
             Ok(live) if same(objects, item, &live.raw, &change.after) => Outcome::Done,
             Ok(live) if same(objects, item, &live.raw, &change.before) => {

@@ -58,6 +58,12 @@ pub trait Kind: Debug + Send + Sync {
         None
     }
 
+    /// Returns whether what an item was a part of certainly exists no more: a container, a disk, an interface. Then there
+    /// is nothing to put back.
+    fn is_gone(&self, _: &ItemKey, _: &Reading) -> bool {
+        false
+    }
+
     /// Returns the codes of advice which says that the next boot undoes a value that is written.
     fn undone_at_boot(&self) -> &'static [Code] {
         &[]
@@ -229,6 +235,8 @@ pub struct Question<'a> {
     pub facts: &'a Facts,
     /// The desired items that `tune` manages already. A file in the place of any other one is somebody else's.
     pub recorded: &'a BTreeSet<ItemKey>,
+    /// Whether values are put back. All that is said counts as for an apply, so advice on the choice of a value stays out.
+    pub is_revert: bool,
 }
 
 /// What a kind has to say about one resource's change.
@@ -261,6 +269,8 @@ pub struct ItemImpact {
     pub may_cut_connection: bool,
     /// Dangers that need the user's consent, each with a sentence that says what would happen.
     pub needs: BTreeMap<Consent, String>,
+    /// Where another value stays in use that no activation ends, and what ends it. A revert stays owed until then.
+    pub lingers: Option<String>,
 }
 
 /// When a written item takes effect.
@@ -418,9 +428,9 @@ impl ReadRequest {
 }
 
 /// Returns what so many items add to the time that a request may take: a host that starts a program or two for each must be
-/// able to do thousands.
+/// able to do thousands, also while it is busy.
 pub fn time_for(items: usize) -> Duration {
-    const EACH: Duration = Duration::from_millis(50);
+    const EACH: Duration = Duration::from_millis(250);
     EACH.saturating_mul(u32::try_from(items).unwrap_or(u32::MAX))
 }
 

@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::activation::Activation;
+use crate::activation::{Activation, Verb};
 use crate::address::Address;
 use crate::contract::Kind;
 use crate::item::{Change, HostId, ItemId, Raw};
@@ -60,6 +60,8 @@ pub enum Event {
         /// Its outcome.
         outcome: ActivationOutcome,
     },
+    /// After an undo, the running system was seen to be as before for these resources.
+    Verified(BTreeSet<Address>),
     /// A rollout rests before its next batch.
     Soak {
         /// The rollout.
@@ -126,6 +128,8 @@ pub struct Intent {
     pub owner: Address,
     /// From what to what. Equal halves mean that only the record changes.
     pub change: Change,
+    /// What an undo puts back, where that is not what was there before this step.
+    pub fallback: Option<Raw>,
     /// What its record becomes when it is done.
     pub purpose: Purpose,
     /// What must be activated before the running system uses it.
@@ -137,6 +141,7 @@ impl Intent {
     pub fn of(operation: &Operation, header: &Header, owner: &Address, item: &ItemPlan) -> Option<Self> {
         let adopt = item.adopt.clone().map(|adopted| adopted.into_original(header.run, &header.started));
         let purpose = match &item.step {
+            Step::Keep if item.fallback.is_some() => Purpose::Manage { adopt },
             Step::Keep | Step::Conflict { .. } | Step::Unreadable(_) => return None,
             Step::Record | Step::Write(_) => Purpose::Manage { adopt },
             Step::Revert(_) if matches!(operation, Operation::Rollback { .. }) => Purpose::RollBack,
@@ -145,7 +150,19 @@ impl Intent {
         let as_it_is = || item.live.clone().map(|live| Change { before: live.clone(), after: live });
         let change = item.step.change().cloned().or_else(as_it_is)?;
         let needs = item.activations.clone();
-        Some(Self { id: item.id.clone(), owner: owner.clone(), change, purpose, needs })
+        Some(Self {
+            id: item.id.clone(),
+            owner: owner.clone(),
+            change,
+            fallback: item.fallback.clone(),
+            purpose,
+            needs,
+        })
+    }
+
+    /// Returns what is there after an undo.
+    pub fn undone(&self) -> &Raw {
+        self.fallback.as_ref().unwrap_or(&self.change.before)
     }
 }
 
@@ -218,6 +235,8 @@ pub struct Progress {
     pub activations: Vec<Activating>,
     /// How many activations had been ordered when each step was last settled.
     pub settled_after: BTreeMap<StepNumber, usize>,
+    /// The resources that were seen to run as before after their undo.
+    pub verified: BTreeSet<Address>,
     /// The rollouts that were told to rest, or to go on.
     pub soaks: BTreeMap<Address, Option<String>>,
     /// How the run ended, if it did.
@@ -244,6 +263,7 @@ impl Progress {
             steps: BTreeMap::new(),
             activations: Vec::new(),
             settled_after: BTreeMap::new(),
+            verified: BTreeSet::new(),
             soaks: BTreeMap::new(),
             end: None,
         }
@@ -304,6 +324,10 @@ impl Progress {
                 let activating = self.activations.get_mut(index)?;
                 activating.outcome.is_none().then(|| activating.outcome = Some(outcome.clone()))
             }
+            Event::Verified(resources) => {
+                self.verified.extend(resources.iter().cloned());
+                Some(())
+            }
             Event::Soak { rollout, until } => {
                 self.soaks.insert(rollout.clone(), until.clone());
                 Some(())
@@ -349,7 +373,9 @@ impl Progress {
         let before = self.activations.iter().take(until).filter(|it| it.resources.contains(&intent.owner));
         let ordered: Vec<&Activation> = before.map(|activating| &activating.activation).collect();
         let was_ordered = |need: &Activation| ordered.iter().any(|activation| activation.covers(need));
-        self.owes(step, intent).into_iter().filter(was_ordered).collect()
+        // No reading shows what a boot image holds.
+        let is_open = |need: &Activation| need.verb == Verb::BootImage || !self.verified.contains(&intent.owner);
+        self.owes(step, intent).into_iter().filter(was_ordered).filter(is_open).collect()
     }
 
     /// Returns what was activated for a step, and came back, since it was last settled.
@@ -403,7 +429,7 @@ pub fn judge(kind: &dyn Kind, intent: &Intent, status: &StepStatus, live: &Raw) 
     let records_only = intent.change.before == intent.change.after;
     match status {
         StepStatus::Settled(_) => None,
-        StepStatus::Undoing if records_only => Some(StepOutcome::Undone),
+        StepStatus::Undoing if *intent.undone() == intent.change.after => Some(StepOutcome::Undone),
         StepStatus::Started if records_only && !same(&intent.change.after) => {
             Some(StepOutcome::NotDone { message: "somebody else changed the value since the plan was made".to_owned() })
         }
@@ -411,7 +437,7 @@ pub fn judge(kind: &dyn Kind, intent: &Intent, status: &StepStatus, live: &Raw) 
         StepStatus::Started if same(&intent.change.before) => {
             Some(StepOutcome::NotDone { message: "it never took effect".to_owned() })
         }
-        StepStatus::Undoing if same(&intent.change.before) => Some(StepOutcome::Undone),
+        StepStatus::Undoing if same(intent.undone()) => Some(StepOutcome::Undone),
         StepStatus::Undoing if same(&intent.change.after) => Some(StepOutcome::Done),
         StepStatus::Started | StepStatus::Undoing => Some(stuck()),
     }
@@ -442,7 +468,9 @@ pub fn conclude(before: &State, progress: &Progress) -> State {
             }
             StepStatus::Settled(StepOutcome::Undone) => {
                 let owes = progress.owes_undone(*step, intent);
-                if !owes.is_empty() {
+                if let Some((record, fallback)) = state.items.get_mut(&intent.id).zip(intent.fallback.as_ref()) {
+                    (record.applied, record.owes) = (fallback.clone(), owes);
+                } else if !owes.is_empty() {
                     keep_undone(&mut state, intent, owes);
                 }
             }

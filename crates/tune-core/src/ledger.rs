@@ -70,11 +70,56 @@ impl LedgerEntry {
     }
 }
 
+impl Ledger {
+    /// Returns whose it is, for people: the configuration, who wrote last, and since when.
+    pub fn whose(&self) -> String {
+        let place = match &self.identity {
+            Identity { name: Some(name), .. } => format!("the configuration \"{name}\""),
+            Identity { origin: Some(origin), .. } => {
+                let (commit, folder) = origin.split_once(':').unwrap_or_default();
+                format!("the folder `./{folder}` of the repository that begins with commit {commit:.7}")
+            }
+            Identity { folder: Some(folder), .. } => format!("the folder `{folder}`"),
+            _ => "a configuration without a name".to_owned(),
+        };
+        let since = self.entries.values().filter_map(|entry| Some(&entry.recorded.as_ref()?.1)).min();
+        let since =
+            since.filter(|time| !time.is_empty()).map(|time| format!(", there since {time}")).unwrap_or_default();
+        format!("{place}, last written in run {} by {}{since}", self.epoch, self.writer)
+    }
+}
+
+/// How the lineage of a ledger on a host ends that stands beside a damaged one, so that this is not overwritten.
+pub const BESIDE: &str = "-rest";
+
 /// A ledger that cannot be used.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Unusable {
     /// The state that it belongs to, as its place says.
     pub lineage: String,
     /// What is wrong, without a full stop.
     pub message: String,
+    /// What the keys of its items begin with; empty for the ledger of a whole host.
+    pub object: String,
+    /// What can still be had of it.
+    pub remains: Remains,
+}
+
+/// What can still be had of a ledger that cannot be used.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Remains {
+    /// The entries that are whole, and whose it seems to be.
+    pub ledger: Ledger,
+    /// How many entries it had at least; 0 where there is no text to tell.
+    pub size: usize,
+    /// The keys that stand in it, whole or not.
+    pub keys: BTreeSet<String>,
+}
+
+impl Remains {
+    /// Returns whether nothing is lost with it for somebody who knows these items.
+    pub fn is_covered_by<'a>(&self, items: impl IntoIterator<Item = &'a (String, ItemKey)>) -> bool {
+        let items: BTreeSet<_> = items.into_iter().collect();
+        items.len() >= self.size.max(1) && self.ledger.entries.keys().all(|key| items.contains(key))
+    }
 }

@@ -70,6 +70,18 @@ pub struct Reading {
     pub evidence: std::sync::Arc<BTreeMap<String, String>>,
 }
 
+impl Reading {
+    /// Returns whether an item was read, and does not exist.
+    pub fn is_absent(&self, key: &ItemKey) -> bool {
+        matches!(self.items.get(key), Some(Ok(found)) if found.raw == Raw::Absent)
+    }
+
+    /// Returns why an item could not be read.
+    pub fn failure(&self, key: &ItemKey) -> Option<&Unreadable> {
+        self.items.get(key)?.as_ref().err()
+    }
+}
+
 /// What is true of a machine as a whole.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Facts {
@@ -104,6 +116,21 @@ pub struct Facts {
     /// By state, the latest run that has looked at the machine or written to it since it booted; it refuses earlier ones,
     /// whether a ledger is left or not.
     pub latest_runs: BTreeMap<String, u64>,
+    /// The objects of an API that were read, by what the keys of their items begin with (`107/`). Each has what tells it
+    /// from another one of the same name, where there is such a thing.
+    pub objects: BTreeMap<String, Option<String>>,
+}
+
+impl Facts {
+    /// Returns the object that an item is of.
+    pub fn object_of(&self, key: &ItemKey) -> Option<&str> {
+        key.0.match_indices('/').find_map(|(at, _)| Some(self.objects.get_key_value(&key.0[..=at])?.0.as_str()))
+    }
+
+    /// Returns the uids of the objects that have one.
+    pub fn uids(&self) -> impl Iterator<Item = (String, String)> {
+        self.objects.iter().filter_map(|(object, uid)| Some((object.clone(), uid.clone()?)))
+    }
 }
 
 /// Why nothing could be read from a host.

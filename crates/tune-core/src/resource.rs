@@ -148,6 +148,16 @@ impl Consent {
         Self::ALL.iter().find(|(consent, _)| *consent == self).map_or("", |(_, word)| word)
     }
 
+    /// Returns the consent that a word stands for.
+    pub fn named(word: &str) -> Option<Self> {
+        Self::ALL.iter().find(|(_, known)| *known == word).map(|(consent, _)| *consent)
+    }
+
+    /// Returns whether a revert asks for it. A lower limit and the owner's own value are just what a revert is for.
+    pub fn holds_for_reverts(self) -> bool {
+        !matches!(self, Self::Decrease | Self::Owner)
+    }
+
     /// Returns what to do to give it, as an imperative sentence.
     pub fn how_to_accept(self) -> String {
         format!("to accept it, write `lifecycle {{ accept = [\"{}\"] }}` in the resource", self.word())

@@ -8,7 +8,7 @@ use crate::address::Address;
 use crate::identity::Identity;
 use crate::item::{Change, HostId, ItemId, ItemKey, Raw};
 use crate::reading::Facts;
-use crate::resource::{Become, Transport};
+use crate::resource::{Become, Consent, Transport};
 
 /// Everything that is remembered between runs.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -59,6 +59,8 @@ pub struct HostRecord {
     pub host_keys: BTreeSet<String>,
     /// The ledger there that is this state's own, as it was last seen or written.
     pub ledger: Option<Mark>,
+    /// What tells the objects of an API from later ones of the same names, as [`Facts::objects`] has it.
+    pub uids: BTreeMap<String, String>,
 }
 
 /// Which ledger on a machine is meant, and how new it is.
@@ -84,6 +86,12 @@ impl HostRecord {
             Some(!facts.host_keys.is_disjoint(&self.host_keys))
         };
         matches!((same_id, same_keys), (Some(false), Some(false) | None) | (None, Some(false)))
+    }
+
+    /// Returns the object of an item, if that was deleted and made anew.
+    pub fn made_anew<'f>(&self, facts: &'f Facts, key: &ItemKey) -> Option<&'f str> {
+        let object = facts.object_of(key)?;
+        (facts.objects[object].as_ref()? != self.uids.get(object)?).then_some(object)
     }
 }
 
@@ -142,12 +150,14 @@ pub struct ResourceRecord {
     pub prevent_revert: bool,
     /// The host that is down while it is activated, where that is another one than `host`.
     pub guest: Option<Address>,
+    /// The dangers that were accepted when it was last changed. They are for its revert, too.
+    pub accept: BTreeSet<Consent>,
 }
 
 impl ResourceRecord {
     /// Returns what is known of a resource of which nothing but its machine is.
     pub fn on(host: HostId) -> Self {
-        Self { host, depends_on: BTreeSet::new(), prevent_revert: false, guest: None }
+        Self { host, depends_on: BTreeSet::new(), prevent_revert: false, guest: None, accept: BTreeSet::new() }
     }
 }
 

@@ -82,6 +82,11 @@ pub fn shell_word(word: &str) -> String {
     if plain { word.to_owned() } else { format!("'{}'", word.replace('\'', "'\\''")) }
 }
 
+/// Returns whether two texts are equal but for one letter at most.
+pub fn is_nearly(one: &str, other: &str) -> bool {
+    one.chars().count() == other.chars().count() && one.chars().zip(other.chars()).filter(|(a, b)| a != b).count() < 2
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

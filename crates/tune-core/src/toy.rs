@@ -359,6 +359,7 @@ impl Fleet {
     pub(crate) fn header(&self, plan: &Plan) -> Header {
         let host = |(id, planned): (&HostId, &crate::plan::PlannedHost)| {
             let record = HostRecord {
+                uids: [].into(),
                 address: planned.host.address.clone(),
                 transport: planned.host.transport.clone(),
                 become_: planned.host.become_,
@@ -370,6 +371,7 @@ impl Fleet {
         };
         let resource = |(address, planned): (&Address, &crate::plan::ResourcePlan)| {
             let record = ResourceRecord {
+                accept: [].into(),
                 host: planned.host.clone(),
                 depends_on: planned.depends_on.clone(),
                 prevent_revert: planned.prevent_revert,

@@ -40,7 +40,7 @@ impl Engine {
         watch: &dyn Watch,
     ) -> Result<Forgotten, EngineError> {
         let without = Selection { exclude: addresses.to_vec(), ..Selection::default() };
-        let settled = self.settle_for(store, &without, watch).await?;
+        let settled = self.settle_for(store, &without, &BTreeMap::new(), watch).await?;
         if let Some(Event::Begin(header)) = store.open_run().and_then(<[Event]>::first) {
             return Err(EngineError::OpenRun { number: header.run });
         }

@@ -89,8 +89,8 @@ mod tests {
     #[test]
     fn ten_thousand_items_get_the_time_that_they_take() {
         let limits = Limits::default();
-        // A slow host needs 20 ms for each.
-        assert!(limits.batch(10_000) > Duration::from_millis(20) * 10_000);
-        assert!(limits.read(10_000) > Duration::from_millis(20) * 10_000);
+        // A slow host needs 20 ms for each, and ten times that while it is busy.
+        assert!(limits.batch(10_000) > Duration::from_millis(200) * 10_000);
+        assert!(limits.read(10_000) > Duration::from_millis(200) * 10_000);
     }
 }

@@ -14,6 +14,7 @@ use tune_core::state::State;
 
 use crate::engine::Engine;
 use crate::error::RESTLESS;
+use crate::folder_name::forget_gone_folders;
 use crate::retry::{Tries, within};
 use crate::together::side_by_side;
 use crate::watch::{RunEvent, Watch};
@@ -100,7 +101,10 @@ impl Engine {
         watch.event(RunEvent::Reading { hosts: questions.keys().cloned().collect() });
         let reads = questions.iter().map(|(name, (host, request))| -> Pending<'_, _> {
             Box::pin(async move {
-                let answer = self.read_one(host, request, watch).await;
+                let mut answer = self.read_one(host, request, watch).await;
+                if let Ok(answer) = &mut answer {
+                    forget_gone_folders(&mut answer.facts);
+                }
                 let error = answer.as_ref().err().map(|error| error.message.clone());
                 watch.event(RunEvent::HostRead { host: name.clone(), error });
                 (name.clone(), answer.map_err(unreachable))

@@ -19,7 +19,7 @@ use crate::watch::Watch;
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum RebuildError {
     /// No host carries a ledger.
-    #[error("no host carries a ledger")]
+    #[error("no host carries a ledger of this configuration")]
     Nothing,
     /// Hosts carry ledgers of several states.
     #[error("the hosts carry ledgers of {} states", lineages.len())]
@@ -61,6 +61,15 @@ pub enum RebuildError {
     },
 }
 
+/// A state that was made of ledgers.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Rebuilt {
+    /// What they tell.
+    pub state: State,
+    /// Whose they are, where nothing shows that they are this configuration's.
+    pub perhaps_of: Option<String>,
+}
+
 impl Engine {
     /// Rebuilds a lost state from the ledgers of these hosts, and adds it to what is known, if that is the same state. Where
     /// they carry several, `lineage` chooses among them, or else what the configuration is. It is not stored yet.
@@ -70,7 +79,7 @@ impl Engine {
         known: &State,
         lineage: Option<&str>,
         watch: &dyn Watch,
-    ) -> Result<State, RebuildError> {
+    ) -> Result<Rebuilt, RebuildError> {
         let request = ReadRequest { everything: true, ..ReadRequest::default() };
         let questions = hosts.iter().map(|(name, host)| (name.clone(), (host.clone(), request.clone()))).collect();
         let snapshot = self.read_all(&questions, watch).await;
@@ -86,7 +95,7 @@ fn from_ledgers(
     snapshot: &Snapshot,
     known: &State,
     lineage: Option<&str>,
-) -> Result<State, RebuildError> {
+) -> Result<Rebuilt, RebuildError> {
     let mut found: Vec<(&Address, &Ledger)> = Vec::new();
     for name in hosts.keys() {
         let facts = match snapshot.get(name) {
@@ -101,21 +110,28 @@ fn from_ledgers(
         let ledgers = facts.ledgers.as_ref().ok_or_else(|| RebuildError::NotRoot { host: name.clone() })?;
         found.extend(ledgers.iter().map(|ledger| (name, ledger)));
         let meant = lineage.or(Some(known.lineage.as_str()).filter(|lineage| !lineage.is_empty()));
-        if let Some(unusable) = facts.unusable.iter().find(|it| meant.is_none_or(|meant| meant == it.lineage)) {
-            let Unusable { lineage, message } = unusable.clone();
+        let may_be_own = |it: &Unusable| !known.identity.is_certainly_not(&it.remains.ledger.identity);
+        if let Some(unusable) =
+            facts.unusable.iter().find(|it| meant.map_or(may_be_own(it), |meant| meant == it.lineage))
+        {
+            let Unusable { lineage, message, .. } = unusable.clone();
             return Err(RebuildError::Unusable { host: Box::new(name.clone()), lineage, message });
         }
     }
+    let mut is_certain = true;
     if let Some(lineage) = lineage {
         found.retain(|(_, ledger)| ledger.lineage == lineage);
     } else {
         let kinship = |ledger: &Ledger| match known.identity.kinship(&ledger.identity) {
             _ if !known.lineage.is_empty() && ledger.lineage == known.lineage => Kinship::Same,
+            // Whoever imports may have come from there, and is asked.
+            Kinship::Other if known.identity.differs_by_folder(&ledger.identity) => Kinship::Unknown,
             kinship => kinship,
         };
         let closest = found.iter().map(|(_, ledger)| kinship(ledger)).max().unwrap_or(Kinship::Unknown);
         found.retain(|(_, ledger)| kinship(ledger) == closest && closest != Kinship::Other);
         choose(&found, closest)?;
+        is_certain = closest == Kinship::Same;
     }
     let mut carriers: BTreeMap<&str, &Address> = BTreeMap::new();
     for (name, ledger) in &found {
@@ -148,7 +164,8 @@ fn from_ledgers(
     state.doubted.clear();
     state.last_run = state.last_run.max(newest.epoch) + UNSEEN_RUNS;
     state.serial = state.serial.max(state.last_run);
-    Ok(state)
+    state.identity = state.identity.carried();
+    Ok(Rebuilt { state, perhaps_of: (!is_certain).then(|| newest.whose()) })
 }
 
 /// Makes sure that it is clear which state is meant. What says that it is this configuration's own is, whatever its lineage.

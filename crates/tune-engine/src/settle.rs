@@ -9,6 +9,7 @@ use tune_core::contract::Pending;
 use tune_core::item::HostId;
 use tune_core::journal::{Event, Header, Progress, StepOutcome, replay};
 use tune_core::plan::Selection;
+use tune_core::resource::Host;
 
 use crate::engine::Engine;
 use crate::error::EngineError;
@@ -22,22 +23,24 @@ impl Engine {
     /// Settles the open run of an interrupted process, if there is one: looks behind the fence at what is not known,
     /// finishes or undoes, and records it. While a host is missing the run stays open.
     pub async fn settle(&self, store: &mut dyn Store, watch: &dyn Watch) -> Result<Option<Settled>, EngineError> {
-        self.settle_for(store, &Selection::default(), watch).await
+        self.settle_for(store, &Selection::default(), &BTreeMap::new(), watch).await
     }
 
     /// Settles the open run as [`Engine::settle`] does, for a command that concerns only a part. A host of which nothing is
     /// selected is asked, and not waited for; if only such hosts are missing, the run is ended without them. What is not
-    /// known there stays recorded.
+    /// known there stays recorded. `hosts` are those of the configuration.
     pub async fn settle_for(
         &self,
         store: &mut dyn Store,
         selection: &Selection,
+        hosts: &BTreeMap<Address, Host>,
         watch: &dyn Watch,
     ) -> Result<Option<Settled>, EngineError> {
         let Some(events) = store.open_run() else { return Ok(None) };
-        let progress = replay(events)?;
+        let mut progress = replay(events)?;
         let header = progress.header.clone();
         watch.event(RunEvent::Settling { number: header.run, command: header.command.clone() });
+        self.relocate(&mut progress.header.hosts, hosts).await;
         let base = store.state().clone();
         let ended = progress.end.is_some();
         let left_out = left_out(&progress, selection);

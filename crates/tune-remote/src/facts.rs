@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use base64::Engine as _;
 use base64::engine::general_purpose::{STANDARD, STANDARD_NO_PAD};
 use sha2::{Digest as _, Sha256};
+use tune_core::ledger::text::LedgerError;
 use tune_core::ledger::{self, Ledger, Unusable};
 use tune_core::reading::Facts;
 use tune_core::text::visible;
@@ -39,6 +40,7 @@ pub(crate) fn facts(survey: &Survey) -> Facts {
         is_read_only: uid(survey) == Some(0) && survey.paths.get(LEDGERS).is_some_and(|seen| !seen.writable),
         ledgers,
         unusable,
+        objects: std::collections::BTreeMap::new(),
         to_seal: BTreeSet::new(),
         latest_runs: latest_runs(survey),
     }
@@ -97,6 +99,18 @@ fn memory(meminfo: &str) -> Option<u64> {
     meminfo.lines().find_map(|line| line.strip_prefix("MemTotal:"))?.split_whitespace().next()?.parse().ok()
 }
 
+fn damaged(lineage: &str, json: &[u8], error: &LedgerError) -> Unusable {
+    let mut remains = ledger::text::salvage(json, error);
+    let is_lost = remains.ledger.entries.size() < remains.size;
+    remains.ledger.lineage = format!("{lineage}{}", if is_lost { ledger::BESIDE } else { "" });
+    Unusable {
+        lineage: visible(lineage, 128),
+        message: visible(&error.to_string(), 300),
+        object: String::new(),
+        remains,
+    }
+}
+
 /// Returns every ledger, `None` when the user may not look, and those that are there and cannot be used.
 fn ledgers(survey: &Survey) -> (Option<Vec<Ledger>>, Vec<Unusable>) {
     let (mut ledgers, mut unusable) = (Vec::new(), Vec::new());
@@ -109,11 +123,7 @@ fn ledgers(survey: &Survey) -> (Option<Vec<Ledger>>, Vec<Unusable>) {
         match survey.paths.get(path).map(|seen| (seen.kind, seen.content.as_ref())) {
             Some((Type::File, Some(Ok(json)))) => match ledger::text::from_json(json) {
                 Ok(ledger) => ledgers.push(ledger),
-                Err(error) => {
-                    let lineage = path.rsplit('/').nth(1).unwrap_or_default();
-                    unusable
-                        .push(Unusable { lineage: visible(lineage, 128), message: visible(&error.to_string(), 300) });
-                }
+                Err(error) => unusable.push(damaged(path.rsplit('/').nth(1).unwrap_or_default(), json, &error)),
             },
             Some((Type::Absent, _)) => {}
             // Somebody else's: the user may not look.

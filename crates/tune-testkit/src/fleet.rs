@@ -276,8 +276,10 @@ impl Fleet {
 
     /// Throws the state away and rebuilds it from the hosts' ledgers, as far as they answer.
     pub fn rebuild(&self) -> Result<State, tune_engine::rebuild::RebuildError> {
-        self.process(async { self.engine().rebuild(&self.hosts, &State::default(), None, &Silent).await })
-            .expect("nobody kills a rebuild")
+        self.process(async {
+            self.engine().rebuild(&self.hosts, &State::default(), None, &Silent).await.map(|it| it.state)
+        })
+        .expect("nobody kills a rebuild")
     }
 
     /// Goes on with another state: another checkout's, or what somebody has put in the place of the first one.

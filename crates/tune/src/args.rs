@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use clap::{ArgAction, ArgMatches, Args, FromArgMatches, Parser, Subcommand};
 use tune_core::Address;
+use tune_core::resource::Consent;
 
 use crate::commands;
 use crate::secrets::Secrets;
@@ -190,6 +191,14 @@ pub(crate) struct SelectionOptions {
     /// Allows to interrupt the machine that runs tune, last of all.
     #[arg(long)]
     pub(crate) allow_self: bool,
+
+    /// Accepts a danger of what is reverted, with a word of `lifecycle.accept`. Can be repeated.
+    #[arg(long, value_name = "WORD", value_parser = parse_consent)]
+    pub(crate) accept: Vec<Consent>,
+}
+
+fn parse_consent(word: &str) -> Result<Consent, String> {
+    Consent::named(word).ok_or_else(|| format!("write one of {}", Consent::ALL.map(|(_, word)| word).join(", ")))
 }
 
 /// How patient a run is.

@@ -194,7 +194,7 @@ impl From<RebuildError> for Failure {
             }
             RebuildError::NotRoot { .. } => notice.help("log in as root, or set `become = \"sudo\"` for the host"),
             RebuildError::Unusable { .. } => notice.help(
-                "run its `undo.sh` on the host, which puts back what it names; or choose another state with `-lineage=ID`",
+                "`tune plan -destroy` says what can be done about it; or choose another state with `-lineage=ID`",
             ),
             RebuildError::Copies { .. } => {
                 notice.help("take the copy out of the configuration, or remove its ledger from `/var/lib/tune` by hand")

@@ -161,8 +161,8 @@ impl Watch for Progress {
             }
             RunEvent::Settling { number, command } => {
                 let command = text::visible(&command, 100);
-                let line = format!("Run {number} ({command}) was interrupted; finding out what became of it\n");
-                self.draw(&paint::strong(line), |_| ());
+                let line = format!("Run {number} ({command}) was interrupted; finding out what became of it");
+                self.draw(&format!("{}\n", paint::strong(line)), |_| ());
             }
             RunEvent::WaveBegun { wave: _, resources } => self.draw("", |shown| {
                 for (host, resource) in resources {

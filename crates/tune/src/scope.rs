@@ -88,6 +88,7 @@ pub(crate) fn again(
     selection.target.iter().for_each(|address| add("target", &address.to_string()));
     selection.exclude.iter().for_each(|address| add("exclude", &address.to_string()));
     selection.skip_gates.iter().for_each(|gate| add("skip-gate", &gate.to_string()));
+    selection.accept.iter().for_each(|consent| add("accept", consent.word()));
     for given in &variables.given {
         match given {
             Given::File(path) => add("var-file", &path.to_string_lossy()),

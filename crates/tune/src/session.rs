@@ -144,7 +144,8 @@ fn copied(project: &Project, global: &Global) -> Option<Notice> {
     let folder = &Secrets::of(global).ok()?.state;
     let other = local::copied_from(folder.clone())?;
     let state = local::read_export(folder.clone()).ok()??.state;
-    let identity = Identity { name: project.configuration.name.clone(), origin: identity::origin(&project.path) };
+    let identity =
+        Identity { name: project.configuration.name.clone(), origin: identity::origin(&project.path), folder: None };
     let is_same = identity.kinship(&state.identity) == Kinship::Same;
     let message = format!("the state here is a copy of the one in `{}`, and is not used", other.display());
     let notice = Notice::warning(message);
@@ -161,6 +162,9 @@ pub(crate) fn remembered(project: &Project, state: &State, writes: bool) -> Stat
         let origin = identity::origin(&project.path);
         state.identity.origin = origin.or(state.identity.origin);
     }
+    // A shallow clone lies somewhere else each time.
+    let is_shallow = state.identity.origin.is_none() && project.path.ancestors().any(|it| it.join(".git").exists());
+    state.identity.folder = (!is_shallow).then(|| tune_engine::folder_name(&project.path));
     state
 }
 
@@ -171,6 +175,7 @@ pub(crate) fn selection(options: &SelectionOptions) -> Selection {
         exclude: options.exclude.clone(),
         skip_gates: options.skip_gate.iter().cloned().collect(),
         allow_self: options.allow_self,
+        accept: options.accept.iter().copied().collect(),
         ..Selection::default()
     }
 }

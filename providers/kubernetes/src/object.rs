@@ -7,11 +7,11 @@ use tune_api::ItemName;
 use tune_api::ledgers::{Field, Ledgers};
 use tune_core::activation::{Activation, Verb};
 use tune_core::item::{ItemKey, Raw};
-use tune_core::reading::{ItemReading, Layer, Unreadable};
+use tune_core::reading::{ItemReading, Layer, Reading, Unreadable};
 use tune_core::text::visible;
 
 use crate::cilium::{self, Maps};
-use crate::codes::UNKNOWN_ITEM;
+use crate::codes::{NO_CONTAINER, NO_WORKLOAD, UNKNOWN_ITEM};
 use crate::custom::{self, Custom};
 use crate::maker::{Flux, Maker};
 use crate::smb::{self, Volume};
@@ -31,6 +31,8 @@ pub(crate) static FIELD: Field = Field {
     uid_item: None,
 };
 
+/// How it is said that an API is not served.
+pub(crate) const NO_KIND: &str = "the cluster knows no kind";
 /// How a restart of Cilium's agents is named, before their namespace.
 const AGENTS: &str = "Cilium's agents";
 /// How the restart of those that use a volume is named, before the volume.
@@ -296,6 +298,14 @@ pub(crate) fn text(raw: &Raw) -> Option<&str> {
         Raw::Text(text) => Some(text),
         Raw::Absent | Raw::File(_) | Raw::Secret(_) => None,
     }
+}
+
+/// Returns whether the container of an item was removed, or its whole object.
+pub(crate) fn is_gone(key: &ItemKey, reading: &Reading) -> bool {
+    // An object outlives a version of its API, and a HelmRelease stays suspended without it.
+    let is_deleted =
+        |why: &Unreadable| !why.message.starts_with(NO_KIND) && Id::of(key).is_some_and(|id| id.owner() != *key);
+    reading.failure(key).is_some_and(|why| why.code == NO_CONTAINER || (why.code == NO_WORKLOAD && is_deleted(why)))
 }
 
 pub(crate) fn unknown(item: &ItemKey) -> Unreadable {

@@ -28,7 +28,7 @@ use crate::custom;
 use crate::failure::Failure;
 use crate::object::{Change, FIELD, Id, LEDGER, Object, Runs, annotate, unknown};
 use crate::settings::Settings;
-use crate::smb::{self, Volume};
+use crate::smb;
 use crate::suspension;
 use crate::workload::progress::{self, Progress, Step};
 use crate::workload::{self, Sort};
@@ -44,8 +44,7 @@ pub(crate) struct Live {
     kinds: [Arc<dyn Kind>; 3],
     /// What is waited for, by the subject of its activation: an object, and the version in which it was seen last.
     watched: Mutex<BTreeMap<String, Watched>>,
-    /// How often an order found nothing to do, by its subject.
-    idle: Mutex<BTreeMap<String, u32>>,
+    pub(crate) remounts: smb::Remounts,
 }
 
 #[derive(Debug)]
@@ -64,7 +63,7 @@ impl Live {
             heard: Heard::default(),
             kinds: [workload::kind(), cilium::kind(), smb::kind()],
             watched: Mutex::default(),
-            idle: Mutex::default(),
+            remounts: smb::Remounts::default(),
         }
     }
 
@@ -106,6 +105,10 @@ impl Live {
         if let (Some(object), Some(why)) = (objects.get(id), progress.get_mut(id).and_then(|it| it.failed.as_mut())) {
             *why = KnownSecrets::in_json(&object.stored).removed_from(why);
         }
+        if let (Some(Runs::Volume(volume)), Some(progress)) = (objects.get(id).map(|it| &it.runs), progress.get_mut(id))
+        {
+            self.remounts.limit(&id.activation().subject, volume, progress);
+        }
         let gone = || Failure::Status { code: 404, message: String::new() };
         objects.remove(id).zip(progress.remove(id)).ok_or_else(gone)
     }
@@ -134,50 +137,6 @@ impl Live {
             let watched = Watched { of, namespace, name, version };
             self.watched.lock().unwrap_or_else(PoisonError::into_inner).insert(subject.to_owned(), watched);
         }
-    }
-
-    /// Stops workloads that use a volume, or starts them again.
-    async fn remount(
-        &self,
-        (volume, stored): (&Volume, &Json),
-        progress: &Progress,
-        order: &ActivationRequest,
-    ) -> Result<(), ConnectionError> {
-        let is_first = order.mark.starts_with(&volume.mark());
-        let (ids, stops) = match &progress.step {
-            // They have started since, and stopping them once more would change nothing.
-            Some(Step::Stop(_)) if !is_first && !volume.is_disturbed() => {
-                let other = |(node, settings): (&str, Vec<&str>)| format!("{} on {node}", settings.join(", "));
-                let other: Vec<String> = volume.stale(stored).into_iter().map(other).collect();
-                let message =
-                    format!("the share is mounted anew, and still not as the volume says: {}", other.join("; "));
-                // Everything runs.
-                return Err(ConnectionError { code: UNIT_FAILED, ..not_sent(visible(&message, 300)) });
-            }
-            Some(Step::Stop(ids)) => (ids.clone(), true),
-            Some(Step::Start(ids)) => (ids.clone(), false),
-            // Not every option can be seen in a mount table.
-            None if is_first && progress.waits_for.is_none() => {
-                (volume.working().into_iter().map(|user| user.id.clone()).collect(), true)
-            }
-            _ => return Ok(()),
-        };
-        if ids.is_empty() {
-            // Nobody uses it any more. The mark says that there was nothing to do, where nothing else would.
-            let mut idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner);
-            *idle.entry(order.activation.subject.clone()).or_default() += 1;
-        }
-        for user in volume.users.iter().filter(|user| ids.contains(&user.id)) {
-            let of = Collection::new("apps", "v1", user.id.sort.resource());
-            let wanted = if stops { Some(user.stopped()) } else { user.started() };
-            let Some(wanted) = wanted else { continue };
-            match self.cluster.change(&of, &user.stored, &wanted).await {
-                // Somebody was faster, and the next look tells what is left.
-                Err(failure) if [Meaning::Gone, Meaning::Outdated].contains(&Failure::meaning(&failure)) => {}
-                done => done.map_err(|failure| self.error(&failure))?,
-            }
-        }
-        Ok(())
     }
 
     fn error(&self, failure: &Failure) -> ConnectionError {
@@ -237,6 +196,13 @@ impl Objects for Live {
 
     fn ledgers<'o>(&self, object: &'o Object) -> &'o Ledgers {
         &object.ledgers
+    }
+
+    /// The settings of a node come and go by our own hand.
+    fn uid<'o>(&self, object: &'o Object) -> Option<&'o str> {
+        object.stored["metadata"]["uid"]
+            .as_str()
+            .filter(|_| !matches!(&object.id, Id::Cilium(id) if id.node().is_some()))
     }
 
     fn change(&self, object: &Object, items: &[(&ItemName, &Raw)]) -> Change {
@@ -308,10 +274,7 @@ impl Objects for Live {
         }
         let mark = match &object.runs {
             Runs::Cilium(Maps { node: Some(node), agents }) => agents.progress_on(node).1,
-            Runs::Volume(volume) => {
-                let idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner);
-                format!("{} {}", volume.mark(), idle.get(&activation.subject).copied().unwrap_or(0))
-            }
+            Runs::Volume(volume) => self.remounts.mark(&activation.subject, volume),
             _ => object.stored["metadata"]["generation"].to_string(),
         };
         Ok(TargetStatus { mark, waits_for: progress.waits_for, is_stranded })
@@ -328,17 +291,11 @@ impl Objects for Live {
             let gone = self.cluster.delete_pod(id.namespace(), &pod.name, &pod.uid).await;
             return gone.map(|()| None).map_err(|failure| self.error(&failure));
         }
-        if let Some(why) = progress.failed {
-            if let Runs::Volume(volume) = &object.runs {
-                // Whoever puts the options back begins anew.
-                let refused = volume.users.iter().filter_map(|user| user.refused.as_ref());
-                let refused = refused.map(|refused| (refused.pod.clone(), refused.count));
-                self.cluster.told.lock().unwrap_or_else(PoisonError::into_inner).extend(refused);
-            }
-            return Err(not_sent(why));
-        }
         if let Runs::Volume(volume) = &object.runs {
-            return self.remount((volume, &object.stored), &progress, order).await.map(|()| None);
+            return self.remount((volume, &object.stored), progress, order).await.map(|()| None);
+        }
+        if let Some(why) = progress.failed {
+            return Err(not_sent(why));
         }
         let done = match (progress.step, &id) {
             (Some(Step::Delete { name, uid }), _) => self.cluster.delete_pod(id.namespace(), &name, &uid).await,
@@ -373,6 +330,6 @@ fn subject(activation: &Activation) -> Result<Id, ConnectionError> {
         .ok_or_else(|| not_sent(format!("a cluster cannot do a {}", visible(&activation.to_string(), 120))))
 }
 
-fn not_sent(message: String) -> ConnectionError {
+pub(crate) fn not_sent(message: String) -> ConnectionError {
     ConnectionError { code: REFUSED, sent: Sent::No, transient: false, message, help: None }
 }

@@ -17,7 +17,7 @@ use crate::codes::NO_WORKLOAD;
 use crate::collection::Collection;
 use crate::failure::Failure;
 use crate::maker::{Flux, Maker, Name};
-use crate::object::{Id, Object, Runs};
+use crate::object::{Id, NO_KIND, Object, Runs};
 use crate::objects::{HELM, Live};
 use crate::workload::pod::Pod;
 use crate::workload::progress::{self, Progress, Told};
@@ -289,7 +289,7 @@ impl Live {
         if let (Id::Custom(of), Failure::Status { message, .. }) = (id, failure)
             && message == UNKNOWN_KIND
         {
-            let message = format!("the cluster knows no kind `{}` in `{}/{}`", of.kind, of.group, of.version);
+            let message = format!("{NO_KIND} `{}` in `{}/{}`", of.kind, of.group, of.version);
             return Unreadable { code: NO_WORKLOAD, message, help: Some("run `kubectl api-resources`".to_owned()) };
         }
         let (_, resource) = id.rule();

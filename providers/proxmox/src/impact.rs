@@ -13,7 +13,7 @@ use tune_core::resource::Consent;
 use tune_core::secret;
 use tune_core::text::visible;
 
-use crate::codes::{DISPLAY, HIBERNATED, NOT_ALLOWED, OLD_LIMIT, ROOT_ONLY};
+use crate::codes::{DISPLAY, HIBERNATED, NO_DEVICE, NO_VM, NOT_ALLOWED, OLD_LIMIT, ROOT_ONLY};
 use crate::forecast::{self, Forecast};
 use crate::key::{Key, Place};
 use crate::permissions::{self, Need, POWER};
@@ -64,17 +64,26 @@ pub(crate) fn impact(question: &Question<'_>, clusters: &LastCluster) -> Impact 
     let changed = || judged.iter().filter(|one| !one.is_so);
     impact.problems.extend(releases::problems(changed().map(|one| (one.key, one.item)), cluster.capabilities.release));
     impact.problems.extend(hibernated(vmid, &vm, changed().next()));
-    impact.problems.extend(old_display(&vm, &judged));
+    impact.problems.extend(old_display(&vm, &judged).filter(|_| !question.is_revert));
     impact.problems.extend(old_limits(&vm, &judged));
     impact.problems.extend(not_allowed(&cluster, vmid, &vm, &judged, &after));
     impact.advice = advice::advice(question, vmid, &vm, &judged, &after);
-    if judged.iter().any(|one| !one.is_so || !question.recorded.contains(&one.item.key)) {
+    if !question.is_revert && judged.iter().any(|one| !one.is_so || !question.recorded.contains(&one.item.key)) {
         notes::preflight(question, &cluster, (vmid, &vm), &after, &mut impact);
     }
     impact.runs_on = cluster.node_hosts.get(&vm.node).and_then(|host| host.parse().ok());
     impact.is_off = !vm.running;
     impact.carriers = cluster.node_hosts.values().map(|host| host.parse().ok()).collect();
     impact
+}
+
+/// Returns whether the device of an item was removed, or its whole machine. One that is only hidden from the user was not.
+pub(crate) fn is_gone(item: &ItemKey, reading: &Reading, clusters: &LastCluster) -> bool {
+    let (Some(key), Some(why)) = (Key::parse(item), reading.failure(item)) else { return false };
+    let cluster = clusters.of(reading);
+    let may_see = |all| permissions::may(all, &format!("/vms/{}", key.vmid), "VM.Audit");
+    (why.code == NO_DEVICE && vm::vm_of(reading, key.vmid).is_some_and(|vm| !vm.options.contains_key(&key.option)))
+        || (why.code == NO_VM && cluster.permissions.as_ref().is_some_and(may_see))
 }
 
 /// Returns items of the machine that other resources manage.

@@ -48,6 +48,7 @@ use std::sync::Arc;
 use tune_core::contract::{Desired, Impact, Kind, Question};
 use tune_core::item::{ItemKey, Raw};
 use tune_core::problem::{Explanation, Problem};
+use tune_core::reading::Reading;
 use tune_core::resource::Resource;
 use tune_core::schema::KindSchema;
 
@@ -84,6 +85,10 @@ impl Kind for ProxmoxVm {
 
     fn same(&self, key: &ItemKey, a: &Raw, b: &Raw) -> bool {
         same(key, a, b)
+    }
+
+    fn is_gone(&self, key: &ItemKey, reading: &Reading) -> bool {
+        impact::is_gone(key, reading, &self.clusters)
     }
 
     fn impact(&self, question: &Question<'_>) -> Impact {

@@ -113,6 +113,7 @@ impl World {
         let reading = self.reading(&desired);
         let facts = Facts::default();
         crate::kind().impact(&Question {
+            is_revert: false,
             desired: &desired,
             reading: &reading,
             facts: &facts,

@@ -19,7 +19,12 @@ const DEFAULTS: [&str; 7] =
 pub(crate) fn impact(question: &Question<'_>) -> Impact {
     let (logins, drop_ins): (Vec<_>, Vec<_>) =
         question.desired.items.iter().partition(|item| mounts::is_credentials(&item.key));
-    let mut impact = drop_ins.first().map(|item| of_options(question, item)).unwrap_or_default();
+    let mut impact = Impact::default();
+    for one in drop_ins.into_iter().map(|item| of_options(question, item)) {
+        impact.items.extend(one.items);
+        impact.advice.extend(one.advice);
+        impact.problems.extend(one.problems);
+    }
     impact.items.extend(logins.into_iter().filter_map(|item| Some((item.key.clone(), of_login(question, item)?))));
     impact
 }

@@ -101,7 +101,7 @@ fn judged(desired: &Desired, there: &Raw, files: &[(&str, &str)]) -> Vec<String>
     let reading = Reading { items, evidence: evidence.to_texts().into() };
     let (facts, recorded) = (Facts::default(), BTreeSet::new());
     let Impact { items, advice, problems, .. } =
-        kind().impact(&Question { desired, reading: &reading, facts: &facts, recorded: &recorded });
+        kind().impact(&Question { desired, reading: &reading, facts: &facts, recorded: &recorded, is_revert: false });
     let problems = problems.iter().map(|problem| format!("! {}", problem.message));
     let of = items.values().flat_map(|item| {
         let dangers = item.needs.values().map(|danger| format!("? {danger}"));

@@ -67,9 +67,10 @@ pub(crate) fn impact(question: &Question<'_>) -> Impact {
     let mut problems: Vec<Problem> = wanted.iter().filter_map(|wanted| problem(wanted, &machine)).collect();
     if let Some(file) = file {
         items.insert(file.key.clone(), ItemImpact { effect: Effect::NextBoot, ..ItemImpact::default() });
-        problems.extend(file_problem(file, question, &machine));
+        problems.extend(file_problem(file, question, &machine).filter(|_| !question.is_revert));
     }
-    Impact { items, advice: advice::advice(&wanted, file, &machine), problems, ..Impact::default() }
+    let advice = if question.is_revert { Vec::new() } else { advice::advice(&wanted, file, &machine) };
+    Impact { items, advice, problems, ..Impact::default() }
 }
 
 fn wanted<'a>(item: &'a DesiredItem, question: &Question<'a>) -> Option<Wanted<'a>> {

@@ -70,6 +70,11 @@ impl Kind for Sysctl {
         canonical(key, raw)
     }
 
+    /// A parameter goes with its interface or its module.
+    fn is_gone(&self, key: &ItemKey, reading: &Reading) -> bool {
+        drop_in::path(key).is_none() && reading.is_absent(key)
+    }
+
     fn impact(&self, question: &Question<'_>) -> Impact {
         impact::impact(question)
     }

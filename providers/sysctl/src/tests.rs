@@ -101,7 +101,8 @@ impl World {
 
     fn judge_desired(&self, desired: &Desired) -> Impact {
         let reading = self.reading(desired);
-        let question = Question { desired, reading: &reading, facts: &self.facts, recorded: &self.recorded };
+        let question =
+            Question { desired, reading: &reading, facts: &self.facts, recorded: &self.recorded, is_revert: false };
         super::kind().impact(&question)
     }
 

@@ -1,5 +1,7 @@
 //! A machine configuration: its documents, what a leaf is in them, and what they would be if it were something else.
 
+use std::collections::BTreeMap;
+
 use crate::leaf::{DocumentId, Leaf, Step, identity, is_item, keys, member};
 use crate::schema;
 use crate::yaml::{self, Mistake, Node, Scalar, Shape};
@@ -78,7 +80,17 @@ impl Document {
     }
 }
 
+/// Returns one text for all spellings of a part.
+pub(crate) fn canonical(node: &Node) -> String {
+    yaml::flow(&crate::leaf::canonical(node, yaml::Typing::Free))
+}
+
 impl Config {
+    /// Returns what is equal for all configurations that say the same.
+    pub(crate) fn canonical(&self) -> BTreeMap<&DocumentId, String> {
+        self.documents.iter().map(|document| (&document.id, canonical(&document.body))).collect()
+    }
+
     /// Reads the text that a node has of its configuration.
     pub fn read(text: &str) -> Result<Config, Mistake> {
         let documents = yaml::documents(text)?.into_iter().map(Document::from_node);

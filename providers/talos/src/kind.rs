@@ -11,6 +11,7 @@ use tune_core::contract::{self, Desired, DesiredItem, Impact, ItemImpact, Keepin
 use tune_core::item::{ItemKey, Raw};
 use tune_core::path::AttributePath;
 use tune_core::problem::{Advice, Code, Explanation, Problem};
+use tune_core::reading::Reading;
 use tune_core::resource::Resource;
 use tune_core::schema::{HostReference, KindSchema};
 use tune_core::text::visible;
@@ -47,6 +48,8 @@ const HALVES: [&str; 4] =
 const PARAMETERS: &str = "kernel parameters";
 /// Evidence: what somebody else has under way there.
 pub(crate) const PENDING: &str = "pending";
+/// The items that are of something which is not there, one on each line.
+pub(crate) const GONE: &str = "gone";
 
 /// A part of the machine configuration of a Talos node. It is applied live where Talos can do that. What needs a reboot is
 /// staged, and the plan shows the reboot. Only what is written is managed, and `destroy` restores what was there, absences
@@ -175,6 +178,10 @@ impl Kind for TalosPatch {
         leaf_of(key).map_or_else(|| raw.clone(), |leaf| form::canonical(&leaf, raw))
     }
 
+    fn is_gone(&self, key: &ItemKey, reading: &Reading) -> bool {
+        reading.evidence.get(GONE).is_some_and(|keys| keys.lines().any(|gone| gone == key.0))
+    }
+
     fn impact(&self, question: &Question<'_>) -> Impact {
         impact(question)
     }
@@ -301,6 +308,9 @@ fn impact(question: &Question<'_>) -> Impact {
                 let needs = ItemImpact { effect: contract::Effect::Activation, activations, ..ItemImpact::default() };
                 impact.items.insert(item.key.clone(), needs);
             }
+            if question.is_revert {
+                continue;
+            }
             let lowered = running.parse::<u128>().ok().zip(wanted.trim().parse::<u128>().ok());
             if is_limit(&name) && lowered.is_some_and(|(now, wanted)| wanted < now) {
                 let text = format!("`{name}` is {running} on this node, so {wanted} lowers it.");
@@ -341,10 +351,19 @@ fn impact(question: &Question<'_>) -> Impact {
         }
     }
     let Some(path) = changes else { return impact };
-    if let Some(pending) = evidence.get(PENDING) {
+    with_other_writers(impact, question, path)
+}
+
+/// Adds what is to be said of a change because of those who write the configuration too.
+fn with_other_writers(mut impact: Impact, question: &Question<'_>, path: AttributePath) -> Impact {
+    if let Some(pending) = question.reading.evidence.get(PENDING) {
         let message = format!("a {pending} change of somebody else is pending on this node");
         let problem = Problem::new(PENDING_CODE, path, message, "writing now would decide about it");
-        impact.problems.push(problem.with_help("confirm it or take it back first"));
+        let problem = problem.with_help("confirm it or take it back first");
+        impact.problems.push(if question.is_revert { problem.that_stops_applying() } else { problem });
+        return impact;
+    }
+    if question.is_revert {
         return impact;
     }
     let text = "If a file in Git or a generator such as talhelper makes the whole machine configuration, the next \

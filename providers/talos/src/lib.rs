@@ -20,6 +20,7 @@ pub mod parameter;
 pub mod place;
 pub mod schema;
 mod secret;
+mod send;
 mod sources;
 mod status;
 mod talosctl;

@@ -81,6 +81,11 @@ fn annotated(config: &Config, name: &str) -> Option<String> {
     config.find(&place(config, &leaf))?.as_text().map(str::to_owned)
 }
 
+/// Returns the text of the ledgers in a configuration.
+pub(crate) fn ledger_text(config: &Config) -> Option<String> {
+    annotated(config, LEDGER)
+}
+
 /// Returns what a configuration has for a setting, as people write it.
 pub(crate) fn value(config: &Config, leaf: &Leaf) -> Option<String> {
     config.find(&place(config, leaf)).map(|node| form::shown(&form::raw(Some(node))))
@@ -93,7 +98,7 @@ pub(crate) fn put(config: &mut Config, leaf: &Leaf, to: Option<&Node>) {
 
 impl Machine {
     pub(crate) fn of(active: Config, persistent: Config, boot: String, release: (u32, u32)) -> Self {
-        let ledgers = Ledgers::read(&FIELD, Whole, None, annotated(&persistent, LEDGER).as_deref());
+        let ledgers = Ledgers::read(&FIELD, Whole, None, ledger_text(&persistent).as_deref());
         let since_start = annotated(&persistent, SINCE_START).and_then(|text| serde_json::from_str(&text).ok());
         let since_start = since_start.filter(|since: &SinceStart| since.boot == boot);
         let since_start = since_start.unwrap_or_else(|| SinceStart { boot: boot.clone(), runs: BTreeMap::new() });
@@ -108,12 +113,16 @@ impl Machine {
                 put(&mut explained, &leaf, self.persistent.find(&place(&self.persistent, &leaf)));
             }
         }
-        let canonical = |config: &Config| -> BTreeMap<String, String> {
-            let flow = |body: &Node| yaml::flow(&crate::leaf::canonical(body, yaml::Typing::Free));
-            let document = |document: &crate::config::Document| (document.id.to_string(), flow(&document.body));
-            config.documents.iter().map(document).collect()
-        };
-        (canonical(&explained) != canonical(&self.persistent)).then_some("tried or staged")
+        (explained.canonical() != self.persistent.canonical()).then_some("tried or staged")
+    }
+
+    /// Returns whether a setting is of something with a name that is not there: an interface, a disk, a document.
+    pub(crate) fn has_lost(&self, leaf: &Leaf) -> bool {
+        let Leaf { document, mut path } = place(&self.persistent, leaf);
+        let whole = path.iter().rposition(|step| matches!(step, Step::Item { .. })).map(|at| at + 1);
+        let Some(length) = whole.or(document.name.as_ref().map(|_| 0)) else { return false };
+        path.truncate(length);
+        self.persistent.find(&Leaf { document, path }).is_none()
     }
 
     /// Returns what the running node uses.

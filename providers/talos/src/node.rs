@@ -10,7 +10,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::{join, join_all, join3};
-use serde::Deserialize;
 use tokio::sync::OnceCell;
 use tune_api::ledgers::{Field, Ledgers, NoRoom};
 use tune_api::{Failure as _, Found, ItemName, Looks, Meaning, Objects, Rest};
@@ -29,23 +28,21 @@ use crate::config::Config;
 use crate::etcd;
 use crate::failure::Failure;
 use crate::form;
-use crate::kind::{CONTROL_PLANE, DOCUMENTS, KIND, PENDING, RELEASE};
+use crate::kind::{CONTROL_PLANE, DOCUMENTS, GONE, KIND, PENDING, RELEASE};
 use crate::leaf::{Leaf, Step};
 use crate::leaves::tree;
 use crate::machine::{Change, FIELD, Machine, Note, put, token, value};
 use crate::parameter::{Parameter, is_value};
 use crate::place::place;
-use crate::secret;
+use crate::send::{Stored, merged};
 use crate::status::Status;
 use crate::talosctl::{ASK, Talosctl};
-use crate::yaml::{self, Node};
+use crate::yaml::Node;
 
 /// How long the kernel may take for a value: one key that it refuses delays all others by up to a minute.
 const KERNEL: Duration = Duration::from_secs(75);
 /// How often a value that left the configuration is looked at: a quarter of a second in all. It may go back to the same.
 const RESTORED: u32 = 4;
-/// How long sending a configuration may take.
-const SEND: Duration = Duration::from_mins(1);
 /// The only object of a node. Its name begins the key of each item.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Whole;
@@ -81,17 +78,6 @@ impl fmt::Debug for TalosNode {
     }
 }
 
-#[derive(Deserialize)]
-struct Resource {
-    metadata: Metadata,
-    spec: String,
-}
-
-#[derive(Deserialize)]
-struct Metadata {
-    id: String,
-}
-
 impl TalosNode {
     pub(crate) fn new(talosctl: Talosctl, kind: Arc<dyn Kind>) -> Self {
         Self { talosctl, kind, release: OnceCell::new(), token: OnceCell::new() }
@@ -116,37 +102,6 @@ impl TalosNode {
 
     async fn boot(&self) -> Result<String, Failure> {
         Ok(self.talosctl.read("/proc/sys/kernel/random/boot_id").await?.unwrap_or_default())
-    }
-
-    async fn configurations(&self) -> Result<(Config, Config), Failure> {
-        let text = self.talosctl.ask(&["get", "machineconfig", "--output", "json"]).await?;
-        let mut found = BTreeMap::new();
-        for resource in serde_json::Deserializer::from_str(&text).into_iter::<Resource>() {
-            let Resource { metadata, spec } =
-                resource.map_err(|_| Failure::Said("its configuration is in no known form".to_owned()))?;
-            let config = Config::read(&spec).map_err(|mistake| {
-                Failure::Said(format!("its configuration cannot be read: line {}: {}", mistake.line, mistake.message))
-            })?;
-            found.insert(metadata.id, config);
-        }
-        let active = found.remove("v1alpha1").ok_or_else(|| Failure::Said("it has no configuration".to_owned()))?;
-        // One that never had another on disk.
-        let persistent = found.remove("persistent").unwrap_or_else(|| active.clone());
-        Ok((active, persistent))
-    }
-
-    /// Sends a whole configuration. It holds every key of the cluster, so it is in no file and in no argument.
-    async fn send(&self, config: &Config, mode: &str) -> Result<(), Failure> {
-        let documents: Vec<String> =
-            config.documents.iter().map(|document| yaml::document(&document.to_node())).collect();
-        let mode = format!("--mode={mode}");
-        let arguments = ["apply-config", "--file", "/dev/stdin", &mode];
-        let printed = self.talosctl.call(&arguments, documents.join("---\n").as_bytes(), SEND).await?;
-        if printed.status == 0 {
-            return Ok(());
-        }
-        // Talos quotes what it refuses.
-        Err(Failure::said(&secret::all(config).removed_from(&String::from_utf8_lossy(&printed.complaint))))
     }
 
     /// Returns why this node must stay up: without its member, etcd would have no majority. Whatever gates there are, this is
@@ -205,10 +160,10 @@ impl TalosNode {
         for (leaf, _) in &stale {
             put(&mut without, leaf, None);
         }
-        self.send(&without, "no-reboot").await?;
+        self.talosctl.change(&machine.active, &without).await?;
         let gone: Vec<_> = stale.iter().map(|(leaf, _)| (leaf.clone(), None)).collect();
         let _ = self.until_in_effect(&gone, &machine.active).await;
-        self.send(&machine.active, "no-reboot").await?;
+        self.talosctl.change(&without, &machine.active).await?;
         self.until_in_effect(&stale, &machine.active).await
     }
 
@@ -286,8 +241,8 @@ impl Objects for TalosNode {
 
     async fn look(&self, _: &Whole) -> Result<Machine, Failure> {
         let release = self.release().await?;
-        let (configurations, boot) = join(self.configurations(), self.boot()).await;
-        let (active, persistent) = configurations?;
+        let (configurations, boot) = join(self.talosctl.configurations(), self.boot()).await;
+        let Stored { active, persistent, .. } = configurations?;
         Ok(Machine::of(active, persistent, boot?, release))
     }
 
@@ -298,11 +253,11 @@ impl Objects for TalosNode {
             let value = self.talosctl.read(&file).await;
             value.map(|value| (file, value))
         });
-        let about = join(self.release(), self.boot());
-        let (about, configurations, kernel) = join3(about, self.configurations(), join_all(kernel)).await;
+        let about = join3(self.release(), self.boot(), self.talosctl.read("/etc/machine-id"));
+        let (about, configurations, kernel) = join3(about, self.talosctl.configurations(), join_all(kernel)).await;
         // Of several failures the version says most.
         let (release, boot) = (about.0?, about.1?);
-        let (active, persistent) = configurations?;
+        let Stored { active, persistent, .. } = configurations?;
         let mut machine = Machine::of(active, persistent, boot, release);
         machine.kernel = kernel.into_iter().collect::<Result<_, _>>()?;
         let hostname = ["HostnameConfig.hostname", "machine.network.hostname"].into_iter().find_map(|name| {
@@ -316,7 +271,12 @@ impl Objects for TalosNode {
             evidence.insert(CONTROL_PLANE.to_owned(), String::new());
         }
         evidence.extend(machine.foreign().map(|pending| (PENDING.to_owned(), pending.to_owned())));
+        let keys = request.lookups.iter().flat_map(|lookup| &lookup.keys);
+        let is_gone = |key: &&ItemKey| leaf_of(key).is_some_and(|leaf| machine.has_lost(&leaf));
+        evidence.insert(GONE.to_owned(), keys.filter(is_gone).map(|key| key.0.as_str()).collect::<Vec<_>>().join("\n"));
         let facts = Facts {
+            // Talos makes it of the node's identity, which a new installation changes.
+            machine_id: about.2?.filter(|id| !id.is_empty()),
             boot_id: Some(machine.boot.clone()),
             hostname: hostname.unwrap_or_else(|| self.talosctl.node.clone()),
             ..Facts::default()
@@ -374,14 +334,18 @@ impl Objects for TalosNode {
             return Err(Failure::Pending(what));
         }
         let (active, next) = machine.after(change);
-        if active != machine.active {
-            self.send(&active, "no-reboot").await?;
-        }
+        let talosctl = &self.talosctl;
+        let mut now = if active == machine.active {
+            talosctl.configurations().await?
+        } else {
+            talosctl.change(&machine.active, &active).await?
+        };
         // Last of all, because the next configuration that is taken live would drop it.
         if next != active {
-            self.send(&next, "staged").await?;
+            talosctl.send(&merged(&active, &next, &now.active).ok_or(Failure::Overwritten)?, "staged").await?;
+            now = talosctl.configurations().await?;
         }
-        let (_, stored) = self.configurations().await?;
+        let stored = now.persistent;
         let is_lost = |(leaf, to): &(Leaf, Option<Node>)| {
             let form = |config: &Config| form::raw(config.find(&place(config, leaf)));
             let (stored, before) = (form(&stored), form(&machine.persistent));
@@ -404,7 +368,7 @@ impl Objects for TalosNode {
         if request == KeyRequest::Remove || self.kind.keeping(key) == Keeping::NeedsKey {
             return Ok(None);
         }
-        let ask = || async { Ok(token(&self.configurations().await?.1).map(str::to_owned)) };
+        let ask = || async { Ok(token(&self.talosctl.configurations().await?.persistent).map(str::to_owned)) };
         self.token.get_or_try_init(ask).await.cloned()
     }
 

@@ -72,6 +72,17 @@ impl Talosctl {
         Self { node, ..self.clone() }
     }
 
+    /// Returns a call that is not begun yet.
+    pub(crate) fn command(&self, arguments: &[&str]) -> Command {
+        let mut command = Command::new("talosctl");
+        if let Some(path) = &self.talosconfig {
+            command.arg("--talosconfig").arg(path);
+        }
+        command.args(&self.options).args(["--nodes", &self.node]).args(arguments);
+        command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
+        command
+    }
+
     /// Makes a call that succeeds, and returns what it printed.
     pub(crate) async fn ask(&self, arguments: &[&str]) -> Result<String, Failure> {
         let printed = self.call(arguments, &[], ASK).await?;
@@ -89,12 +100,7 @@ impl Talosctl {
             return Err(Failure::NoConfig(path.to_string_lossy().into_owned()));
         }
         let _slot = self.slots.0.acquire().await;
-        let mut command = Command::new("talosctl");
-        if let Some(path) = &self.talosconfig {
-            command.arg("--talosconfig").arg(path);
-        }
-        command.args(&self.options).args(["--nodes", &self.node]).args(arguments);
-        command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
+        let mut command = self.command(arguments);
         // Whoever types Ctrl-C means this program, which ends what has begun.
         command.process_group(0);
         let run = async {

@@ -135,7 +135,9 @@ fn a_file_is_a_patch_as_people_have_it_in_git() {
     };
     assert_eq!(mistake("machine:\n\tsysctls: {}\n"), "`patch.yaml`, line 2: the line is indented with a tab");
     assert!(mistake("sysctls:\n  a.b: 1\n").contains("a machine configuration has no `sysctls`"));
-    assert!(mistake("machine:\n  token: x\n").contains("`machine.token` may hold a secret"));
+    write("machine:\n  token: x\n");
+    let token = kind.desired(&wanted).unwrap().items.remove(0);
+    assert_eq!(kind.secrets(&token.key, &token.want)[0], "x");
     let etcd = "cluster:\n  etcd:\n    extraArgs:\n      name: x\n";
     assert!(mistake(etcd).contains("Talos gives etcd this argument itself"));
 }

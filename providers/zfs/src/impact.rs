@@ -105,6 +105,10 @@ pub(crate) fn impact(question: &Question<'_>) -> Impact {
         items.insert(file.item.key.clone(), ItemImpact { effect, activations, needs, ..ItemImpact::default() });
     }
     let mut problems: Vec<Problem> = asked.wanted.iter().filter_map(|wanted| problem(wanted, &asked)).collect();
+    // The rest is about files and values that somebody chose.
+    if question.is_revert {
+        return Impact { items, problems, ..Impact::default() };
+    }
     problems.extend(asked.files.iter().filter_map(|file| single_problem(file, &asked)));
     problems.extend(asked.files.iter().filter_map(|file| file_problem(file, question, &asked.machine)));
     Impact { items, advice: advice::advice(&asked), problems, ..Impact::default() }

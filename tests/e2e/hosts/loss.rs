@@ -77,7 +77,7 @@ fn a_damaged_database_is_rebuilt_from_the_export() {
         // Plans do not even look at it.
         project.plan().code(0);
         println!("{what}");
-        project.destroy().code(0).says("export at serial 1");
+        project.destroy().code(0).says("export at serial 2");
         host.assert_as(&before);
     }
 }
@@ -317,8 +317,9 @@ fn where_nobody_says_whose_it_is_only_what_is_asked_for_is_taken_over() {
     // Where nothing at all is asked for, everything is named.
     Project::new(&lab, &more.replace("resource", &(hosts(&["fawn"]) + "resource"))).apply().code(0);
     let empty = Project::new(&lab, &hosts(&["fawn"]));
-    empty.destroy().code(5).says("sysctl.more").says("tune state import -from-hosts");
-    empty.run("state import -from-hosts").code(0);
+    empty.destroy().code(0).says("sysctl.more");
+    empty.run("state import -from-hosts").code(1).says("sysctl.more");
+    empty.run(&format!("state import -from-hosts -lineage={}", ledger(host).rsplit('/').next().unwrap())).code(0);
     empty.destroy().code(0);
     host.assert_as(&before);
 }

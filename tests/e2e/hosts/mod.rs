@@ -26,6 +26,7 @@ mod saved_plan;
 mod sharing;
 mod texts;
 mod undo;
+mod whose;
 
 use std::time::Duration;
 

@@ -1,23 +1,25 @@
 //! The ledger as text: versioned JSON, written as types of its own so that the core's types can change without changing
 //! what is on hosts. A host stores it as `ledger.json`, readable; a thing that lives in an API carries it on one line.
 
+mod salvage;
+
 use std::collections::BTreeMap;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde::{Deserialize, Serialize};
 
+pub use self::salvage::salvage;
 use super::{Entries, Ledger, LedgerEntry};
 use crate::activation::{Activation, Verb};
 use crate::address::Address;
 use crate::identity::Identity;
 use crate::item::{FileState, HostId, ItemKey, Raw};
+use crate::resource::Consent;
 use crate::state::ResourceRecord;
 
-/// The newest version, which has secrets. This program reads every earlier one.
+/// The newest version, with secrets and a checksum for each entry. This program reads every earlier one.
 const VERSION: u32 = 3;
-/// The version of a ledger without any, so that colleagues with an earlier program go on reading it.
-const WITHOUT_SECRETS: u32 = 2;
 
 /// Why a stored ledger cannot be read. Each goes on after the ledger's name.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -36,7 +38,7 @@ struct Version {
 }
 
 /// What is at its default is left out, because the notes of a thing in an API are short.
-#[derive(Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Stored {
     version: u32,
@@ -51,6 +53,8 @@ struct Stored {
     name: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     origin: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    folder: Option<String>,
     entries: Vec<StoredEntry>,
     /// When the runs began that recorded the originals.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -80,6 +84,9 @@ struct StoredEntry {
     doubted: bool,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     secret: bool,
+    /// CRC-32 of the rest, and of what is known of its resource. Versions 1 and 2 have none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    sum: Option<String>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -94,6 +101,8 @@ struct StoredResource {
     prevent_revert: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     guest: Option<String>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    accept: Vec<String>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -129,16 +138,17 @@ fn stored(ledger: &Ledger) -> Stored {
         owes: entry.owes.iter().map(|owed| format!("{} {}", owed.verb.word(), owed.subject)).collect(),
         doubted: entry.doubted,
         secret: entry.is_secret,
+        sum: None,
     };
     let resource = |record: &ResourceRecord| StoredResource {
         host: Some(record.host.0.clone()).filter(|host| *host != ledger.host_id),
         depends_on: record.depends_on.iter().map(ToString::to_string).collect(),
         prevent_revert: record.prevent_revert,
         guest: record.guest.as_ref().map(ToString::to_string),
+        accept: record.accept.iter().map(|consent| consent.word().to_owned()).collect(),
     };
-    let has_secrets = ledger.entries.values().any(|entry| entry.is_secret || entry.forms().any(Raw::is_secret));
     let mut stored = Stored {
-        version: if has_secrets { VERSION } else { WITHOUT_SECRETS },
+        version: VERSION,
         sum: None,
         lineage: ledger.lineage.clone(),
         epoch: ledger.epoch,
@@ -146,17 +156,26 @@ fn stored(ledger: &Ledger) -> Stored {
         host_id: ledger.host_id.clone(),
         name: ledger.identity.name.clone(),
         origin: ledger.identity.origin.clone(),
+        folder: ledger.identity.folder.clone(),
         entries: ledger.entries.iter().map(entry).collect(),
         runs: ledger.entries.values().filter_map(|entry| entry.recorded.clone()).collect(),
         resources: ledger.resources.iter().map(|(name, record)| (name.to_string(), resource(record))).collect(),
         soaks: ledger.soaks.iter().map(|(name, until)| (name.to_string(), until.clone())).collect(),
     };
+    for entry in &mut stored.entries {
+        entry.sum = Some(entry_sum(entry, stored.resources.get(&entry.address)));
+    }
     stored.sum = Some(sum(&stored));
     stored
 }
 
-/// Returns the checksum of a document that has none yet.
-fn sum(stored: &Stored) -> String {
+/// An entry is not put back without knowing who goes down with it, so its resource is a part of it.
+fn entry_sum(entry: &StoredEntry, resource: Option<&StoredResource>) -> String {
+    sum(&(entry, resource))
+}
+
+/// Returns the checksum of something that has none yet.
+fn sum(stored: &impl Serialize) -> String {
     let json = serde_json::to_vec(stored).expect("strings and numbers always become JSON");
     format!("{:08x}", crc32fast::hash(&json))
 }
@@ -176,6 +195,10 @@ pub fn from_json(json: &[u8]) -> Result<Ledger, LedgerError> {
             return Err(LedgerError::Damaged("its content does not match its checksum".to_owned()));
         }
     }
+    loaded(stored)
+}
+
+fn loaded(stored: Stored) -> Result<Ledger, LedgerError> {
     let host = HostId(stored.host_id.clone());
     let mut entries = Entries::default();
     for entry in stored.entries {
@@ -197,6 +220,7 @@ pub fn from_json(json: &[u8]) -> Result<Ledger, LedgerError> {
             depends_on: record.depends_on.iter().map(|name| address(name)).collect::<Result<_, _>>()?,
             prevent_revert: record.prevent_revert,
             guest: record.guest.as_deref().map(address).transpose()?,
+            accept: record.accept.iter().filter_map(|word| Consent::named(word)).collect(),
         })
     };
     let resources = stored.resources.into_iter().map(|(name, record)| Ok((address(&name)?, resource(record)?)));
@@ -206,7 +230,7 @@ pub fn from_json(json: &[u8]) -> Result<Ledger, LedgerError> {
         epoch: stored.epoch,
         writer: stored.writer,
         host_id: stored.host_id,
-        identity: Identity { name: stored.name, origin: stored.origin },
+        identity: Identity { name: stored.name, origin: stored.origin, folder: stored.folder },
         resources: resources.collect::<Result<_, _>>()?,
         soaks: soaks.collect::<Result<_, _>>()?,
         entries,
@@ -293,6 +317,7 @@ mod tests {
                 depends_on: depends.then(|| Address::new("sysctl", "base")).into_iter().collect(),
                 prevent_revert,
                 guest: has_guest.then(|| Address::new("host", "guest")),
+                accept: depends.then_some(Consent::Outage).into_iter().collect(),
             }
         })
     }
@@ -309,7 +334,7 @@ mod tests {
                     epoch,
                     writer,
                     host_id: "h".into(),
-                    identity: Identity { name, origin },
+                    identity: Identity { folder: origin.clone(), name, origin },
                     soaks: resources.keys().map(|name| (Address::new("rollout", name), name.clone())).collect(),
                     resources: resources.into_iter().map(owner).collect(),
                     entries: entries.into_iter().collect(),
@@ -332,8 +357,16 @@ mod tests {
             let mut json = to_json(&ledger);
             let position = position.index(json.len());
             json[position] ^= 1 << bit;
-            if let Ok(read) = from_json(&json) {
-                prop_assert_eq!(read, ledger, "it stood between two words");
+            match from_json(&json) {
+                Ok(read) => prop_assert_eq!(read, ledger, "it stood between two words"),
+                Err(error) => {
+                    let remains = salvage(&json, &error);
+                    prop_assert!(remains.size >= ledger.entries.size());
+                    prop_assert!(remains.ledger.entries.size() + 1 >= ledger.entries.size(), "it costs one entry");
+                    for (key, entry) in &remains.ledger.entries {
+                        prop_assert!(entry.forms().eq(ledger.entries[key].forms()));
+                    }
+                }
             }
         }
     }

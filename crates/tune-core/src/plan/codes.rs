@@ -32,6 +32,10 @@ pub const NOT_ROOT: Code = Code("tune::plan::not_root");
 pub const UNUSABLE_LEDGER: Code = Code("tune::plan::unusable_ledger");
 /// What is recorded as an original may have been set by `tune`.
 pub const PERHAPS_OURS: Code = Code("tune::plan::perhaps_ours");
+/// What was managed exists no more.
+pub const GONE: Code = Code("tune::plan::gone");
+/// What another configuration manages.
+pub const OTHERS: Code = Code("tune::plan::others");
 /// Nothing can be recorded on a host.
 pub const NO_RECORD: Code = Code("tune::plan::no_record");
 /// The hosts have seen runs that the state does not know.
@@ -67,8 +71,8 @@ pub const EXPLANATIONS: &[Explanation] = &[
         text: "A ledger on the host says that another `tune` state manages this setting. Two configurations would undo \
                each other's work and record each other's values as originals. Restore the setting in the other \
                configuration first, with `tune destroy -target=ADDRESS`.\n\n\
-               A configuration is known by the `name` in its `tune` block, or by its place in the git repository. If \
-               both are the same configuration, give them the same name. If the other one no longer exists, run `sh \
+               A configuration is known by the `name` in its `tune` block, by its place in the git repository, or else by \
+               its folder. If both are the same configuration, give them the same name. If the other one no longer exists, run `sh \
                /var/lib/tune/LINEAGE/undo.sh` on the host, which restores what it had set.",
     },
     Explanation {
@@ -89,7 +93,9 @@ pub const EXPLANATIONS: &[Explanation] = &[
         code: CONSENT,
         title: "a change needs your consent",
         text: "The change is dangerous, and a reviewer should see that in the configuration. Add the word from the \
-               message to `lifecycle { accept = [...] }` in the resource, or change the value.",
+               message to `lifecycle { accept = [...] }` in the resource, or change the value.\n\n\
+               A revert asks too. What a block accepted at its last change still counts when the block is gone, and \
+               `-accept=WORD` accepts a danger for the reverts of one run.",
     },
     Explanation {
         code: SECRET,
@@ -163,9 +169,23 @@ pub const EXPLANATIONS: &[Explanation] = &[
         code: UNUSABLE_LEDGER,
         title: "a ledger on a host cannot be used",
         text: "Every host has a ledger for each state that manages something there, with the originals and what was \
-               last applied. A ledger whose checksum does not match is never used, because a flipped bit would become \
-               an original. The next apply writes the ledger of this state again. The ledger of another state is left \
-               alone; an apply over there repairs it. If the ledger comes from a newer version, use that version.",
+               last applied. An entry whose checksum does not match is never used, because a flipped bit would become \
+               an original. If the state knows all that the ledger said, the next apply writes it again. Otherwise it is \
+               never overwritten: its whole entries count, no value there is taken for an original, and a destroy ends \
+               with exit code 5. If the ledger comes from a newer version, use that version.",
+    },
+    Explanation {
+        code: GONE,
+        title: "what was managed exists no more",
+        text: "Its owner has removed the container, the disk, the interface or the whole object, or has made another one \
+               of the same name. There is nothing to restore, so the next run forgets it. A new object has originals of \
+               its own.",
+    },
+    Explanation {
+        code: OTHERS,
+        title: "another configuration manages something here",
+        text: "Nothing is managed from this folder, and a destroy leaves the settings of others alone. If that \
+               configuration is yours and is gone, `tune state import -from-hosts -lineage=ID` takes its settings over.",
     },
     Explanation {
         code: PERHAPS_OURS,

@@ -3,20 +3,23 @@
 mod configured;
 mod guests;
 mod recorded;
+mod reverts;
 mod unheard;
+mod unproved;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::damage::Damage;
 use super::join::own_ledgers;
 use super::wanted::judge_on;
 use super::{
-    Adopted, Asked, CLAIMED, ItemPlan, Matching, Mistake, NOT_ROOT, Operation, Owed, PERHAPS_OURS, Plan, PlannedHost,
-    Request, ResourcePlan, STALE_STATE, Step, UNUSABLE_LEDGER, Wanted, schedule,
+    Adopted, Asked, CLAIMED, GONE, ItemPlan, Matching, Mistake, NOT_ROOT, Operation, Owed, PERHAPS_OURS, Plan,
+    PlannedHost, Request, ResourcePlan, STALE_STATE, Step, Wanted, schedule,
 };
 use crate::address::Address;
 use crate::contract::{self, Kind};
 use crate::item::{HostId, ItemId, ItemKey, Raw};
-use crate::ledger::{Ledger, LedgerEntry};
+use crate::ledger::{Ledger, LedgerEntry, Unusable};
 use crate::path::AttributePath;
 use crate::problem::{Advice, Problem};
 use crate::reading::{Facts, HostReading, ItemReading, Layer, Reading, Snapshot, Unreachable, Unreadable};
@@ -35,6 +38,8 @@ pub fn plan(request: &Request<'_>, wanted: &Wanted, matching: &Matching, snapsho
         snapshot,
         ids: host_ids(matching, snapshot),
         own: own(request, wanted, matching, snapshot),
+        losses: BTreeMap::new(),
+        gone: BTreeSet::new(),
         plan: Plan {
             operation: request.operation.clone(),
             lineage: request.state.lineage.clone(),
@@ -77,6 +82,10 @@ struct Planning<'a> {
     ids: BTreeMap<&'a Address, HostId>,
     /// The ledgers on each host that are this state's own.
     own: BTreeMap<&'a Address, Vec<&'a Ledger>>,
+    /// The ledgers on each host that cannot be read, and may have said more than is known.
+    losses: BTreeMap<&'a Address, Vec<(&'a Unusable, Damage)>>,
+    /// Recorded items of something that exists no more.
+    gone: BTreeSet<ItemId>,
     plan: Plan,
 }
 
@@ -130,15 +139,25 @@ impl<'a> Planning<'a> {
                 let advice = Advice { code: STALE_STATE, path: AttributePath::default(), text };
                 self.plan.advice.push((address.clone(), advice));
             }
-            self.unusable_ledgers(address, facts);
+            self.unusable_ledgers(address, asked, facts);
+            for object in self.wanted.made_anew.get(address).into_iter().flatten() {
+                let object = object.trim_end_matches('/');
+                self.advise(
+                    address,
+                    GONE,
+                    format!("`{object}` was made anew. The originals of the earlier one are forgotten."),
+                );
+            }
             let outdated_ledger = self.is_ledger_outdated(address, asked, facts);
-            if asked.only_heard && !outdated_ledger {
+            if asked.only_heard && !outdated_ledger && !self.losses.contains_key(address) {
                 continue;
             }
             let record = asked.record.as_ref().and_then(|id| self.request.state.hosts.get(id));
             let mark = record.and_then(|record| record.ledger.as_ref()).map(|mark| &mark.lineage);
             let lineage = ledger.map(|ledger| &ledger.lineage).or(mark).unwrap_or(&self.request.state.lineage);
+            let known = record.into_iter().flat_map(|record| record.uids.clone());
             let planned = PlannedHost {
+                uids: known.chain(facts.uids()).collect(),
                 host: asked.host.clone(),
                 machine_id: facts.machine_id.clone(),
                 host_keys: facts.host_keys.clone(),
@@ -181,26 +200,11 @@ impl<'a> Planning<'a> {
         match self.own[address].first() {
             Some(ledger) => {
                 let count = asked.record.as_ref().map_or(0, |id| state.items_on(id).count());
-                ledger.identity != state.identity
+                ledger.identity != state.identity.carried()
                     || ledger.entries.size() != count
                     || keys.any(|key| !ledger.entries.contains_key(&key))
             }
             None => keys.next().is_some(),
-        }
-    }
-
-    /// Names ledgers that cannot be used. One of our own is written anew from what the state knows.
-    fn unusable_ledgers(&mut self, address: &Address, facts: &Facts) {
-        for unusable in &facts.unusable {
-            let is_own = unusable.lineage == self.request.state.lineage;
-            let then = if is_own {
-                "It is this state's own, and the next apply writes it anew."
-            } else {
-                "It belongs to another state, so what that one manages there is not known here."
-            };
-            let text = format!("The ledger `{}` on `{address}` {}. {then}", unusable.lineage, unusable.message);
-            let advice = Advice { code: UNUSABLE_LEDGER, path: AttributePath::default(), text };
-            self.plan.advice.push((address.clone(), advice));
         }
     }
 
@@ -263,6 +267,7 @@ impl<'a> Planning<'a> {
             step,
             live: Some(found.raw.clone()),
             applied: self.request.state.items.get(id).map(|record| record.applied.clone()),
+            fallback: None,
             adopt: None,
             running: found.running.clone(),
             next_start: found.next_start.clone(),
@@ -281,6 +286,7 @@ impl<'a> Planning<'a> {
             step: Step::Unreadable(why),
             live: None,
             applied: self.request.state.items.get(id).map(|record| record.applied.clone()),
+            fallback: None,
             adopt: None,
             running: Layer::default(),
             next_start: Layer::default(),
@@ -358,22 +364,22 @@ impl<'a> Planning<'a> {
         };
         let label = self.label(id);
         let owner = &ledger.entries[&key].address;
-        let name = ledger.identity.name.as_ref().map(|name| format!(" of the configuration \"{name}\""));
+        let same = if self.request.state.identity.differs_by_folder(&ledger.identity) {
+            "if both folders are one configuration, write the same `tune { name = \"…\" }` in both, and apply there first. \
+             If not, give each its own name, resources and settings, or "
+        } else {
+            ""
+        };
         self.problem(
             address,
             Problem::new(
                 CLAIMED,
                 path.clone(),
                 format!("`{label}` is managed by another state, `{}`", ledger.lineage),
-                format!(
-                    "there it is `{owner}`{}, last written in run {} by {}",
-                    name.unwrap_or_default(),
-                    ledger.epoch,
-                    ledger.writer
-                ),
+                format!("there it is `{owner}` of {}", ledger.whose()),
             )
             .with_help(format!(
-                "revert it there first; if that configuration is gone, {}",
+                "{same}revert it there first; if that configuration is gone, {}",
                 undo_without_it(&self.matching.asked[host].host.transport, &ledger.lineage)
             )),
         );
@@ -404,7 +410,11 @@ impl<'a> Planning<'a> {
             depends_on,
             prevent_revert,
             guest: recorded.and_then(|record| record.guest.clone()),
-            accept: configured.map(|resource| resource.lifecycle.accept.clone()).unwrap_or_default(),
+            accept: configured
+                .map(|it| &it.lifecycle.accept)
+                .or(recorded.map(|it| &it.accept))
+                .cloned()
+                .unwrap_or_default(),
             outdated,
             renamed_from: BTreeSet::new(),
             items: Vec::new(),

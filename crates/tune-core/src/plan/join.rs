@@ -5,9 +5,10 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::compare::{host_ids, same};
+use super::damage::{Damage, damage};
 use super::{Asked, Matching, Request, Wanted};
 use crate::address::Address;
-use crate::contract::Kind;
+use crate::contract::{Kind, Kinds};
 use crate::identity::Kinship;
 use crate::item::{HostId, ItemId, ItemKey, Raw};
 use crate::journal::forget_what_owns_nothing;
@@ -22,7 +23,18 @@ impl Wanted {
     pub fn hear(&mut self, request: &Request<'_>, matching: &Matching, snapshot: &Snapshot) -> bool {
         let mut heard: BTreeMap<Address, BTreeSet<(String, ItemKey)>> = BTreeMap::new();
         for (name, asked) in &matching.asked {
-            let Some(Ok(HostReading { facts, .. })) = snapshot.get(name) else { continue };
+            let Some(Ok(answer @ HostReading { facts, .. })) = snapshot.get(name) else { continue };
+            let objects = of_earlier_objects(request.kinds, request.state, asked, answer)
+                .into_iter()
+                .map(|(_, it)| it.to_owned());
+            self.made_anew.entry(name.clone()).or_default().extend(objects);
+            for ledger in facts.ledgers.iter().flatten() {
+                if request.state.identity.differs_by_folder(&ledger.identity)
+                    && self.asks_for_all(request, name, ledger)
+                {
+                    self.copies.insert(ledger.lineage.clone());
+                }
+            }
             for own in own_ledgers(request.state, self, name, asked, facts) {
                 let is_known = |(kind, key): &(String, ItemKey)| {
                     let id = |host: &HostId| ItemId { host: host.clone(), kind: kind.clone(), key: key.clone() };
@@ -63,7 +75,7 @@ pub fn join(request: &Request<'_>, wanted: &Wanted, matching: &Matching, snapsho
     for (name, asked) in &matching.asked {
         let Some(Ok(HostReading { facts, .. })) = snapshot.get(name) else { continue };
         let record = asked.record.as_ref().and_then(|id| request.state.hosts.get(id));
-        if facts.ledgers.iter().flatten().next().is_none() || record.is_some_and(|record| record.is_another(facts)) {
+        if record.is_some_and(|record| record.is_another(facts)) {
             continue;
         }
         let own = own_ledgers(request.state, wanted, name, asked, facts);
@@ -76,7 +88,24 @@ pub fn join(request: &Request<'_>, wanted: &Wanted, matching: &Matching, snapsho
         for own in &own {
             joining.take(name, asked, (&id, facts), own);
         }
+        // Two checkouts that began at once have a ledger each, and either may have written last.
+        for (key, entry) in own.iter().filter(|_| own.len() > 1).flat_map(|own| &own.ledger.entries) {
+            let item = ItemId { host: id.clone(), kind: key.0.clone(), key: key.1.clone() };
+            if let Some(record) =
+                joining.state.items.get(&item).and_then(|it| joining.still_ours(name, &item, it, entry))
+            {
+                joining.state.to_mut().items.insert(item, record);
+            }
+        }
         joining.forget(name, (&id, asked), &own);
+        joining.recognise(&id, facts);
+    }
+    for (name, asked) in &matching.asked {
+        let Some(Ok(answer)) = snapshot.get(name) else { continue };
+        for (item, _) in of_earlier_objects(request.kinds, &joining.state, asked, answer) {
+            joining.state.to_mut().items.remove(&item);
+            forget_what_owns_nothing(joining.state.to_mut());
+        }
     }
     if let (_, Some(ledger)) = joining.newest
         && joining.state.soaks != ledger.soaks
@@ -87,6 +116,30 @@ pub fn join(request: &Request<'_>, wanted: &Wanted, matching: &Matching, snapsho
         Cow::Borrowed(_) => None,
         Cow::Owned(state) => Some(state).filter(|state| state != request.state),
     }
+}
+
+/// Returns the items whose objects were made anew, each with its object. One that came back from a backup, with its
+/// ledger and our value, is the same to us.
+fn of_earlier_objects<'a>(
+    kinds: &Kinds,
+    state: &State,
+    asked: &Asked,
+    answer: &'a HostReading,
+) -> Vec<(ItemId, &'a str)> {
+    let facts = &answer.facts;
+    let host = asked.record.as_ref().and_then(|id| state.hosts.get_key_value(id));
+    let Some((id, host)) = host.filter(|(_, host)| !host.uids.is_empty() && !host.is_another(facts)) else {
+        return Vec::new();
+    };
+    let is_carried = |item: &ItemId| {
+        let key = (item.kind.clone(), item.key.clone());
+        let live =
+            kinds.get(item.kind.as_str()).zip(answer.item(&item.kind, &item.key).and_then(|it| it.as_ref().ok()));
+        let mut ours = facts.ledgers.iter().flatten().filter_map(|it| it.entries.get(&key)).flat_map(|it| &it.ours);
+        ours.any(|ours| live.is_none_or(|(kind, live)| kind.is_lost(ours) || kind.same(&item.key, ours, &live.raw)))
+    };
+    let anew = state.items_on(id).filter_map(|(item, _)| Some((item, host.made_anew(facts, &item.key)?)));
+    anew.filter(|(item, _)| !is_carried(item)).map(|(item, object)| (item.clone(), object)).collect()
 }
 
 /// A ledger that belongs to a state.
@@ -116,6 +169,8 @@ pub(super) fn own_ledgers<'a>(
     };
     let ledgers = || facts.ledgers.iter().flatten();
     let mut own: Vec<(u8, &Ledger)> = ledgers().filter_map(|ledger| Some((rank(ledger)?, ledger))).collect();
+    let damaged = facts.unusable.iter().filter(|it| damage(state, wanted, asked, it) == Damage::Own);
+    own.extend(damaged.map(|it| (3, &it.remains.ledger)));
     own.sort_by_key(|(rank, ledger)| (*rank, std::cmp::Reverse(ledger.epoch)));
     if !own.is_empty() {
         return own.into_iter().map(|(_, ledger)| Own { ledger, is_certain: true }).collect();
@@ -124,7 +179,7 @@ pub(super) fn own_ledgers<'a>(
         return Vec::new();
     }
     let may_be = ledgers().filter(|ledger| {
-        state.identity.kinship(&ledger.identity) == Kinship::Unknown
+        (state.identity.kinship(&ledger.identity) == Kinship::Unknown || wanted.copies.contains(&ledger.lineage))
             && ledger.entries.iter().any(|(key, entry)| wanted.asks_for(name, key, entry))
     });
     let newest = may_be.max_by_key(|ledger| ledger.epoch);
@@ -158,8 +213,8 @@ impl<'a> Joining<'a> {
             let known = self.state.items.get(&item);
             let is_newer = is_newer || known.is_some_and(|record| self.opens_more(&item, record, entry));
             let says_nothing_new = match known {
-                // Only a run that did not come to its end leaves more than one value of ours.
-                Some(_) => !is_newer && entry.ours.len() < 2,
+                // A run that did not come to its end leaves other values of ours, and so does another checkout.
+                Some(record) => !is_newer && entry.ours.iter().all(|ours| *ours == record.applied),
                 None => self.state.given_up.get(&item).is_some_and(|run| ledger.epoch < *run),
             };
             if says_nothing_new {
@@ -187,8 +242,23 @@ impl<'a> Joining<'a> {
                 become_: asked.host.become_,
                 machine_id: facts.machine_id.clone(),
                 host_keys: facts.host_keys.clone(),
+                uids: BTreeMap::new(),
                 ledger: Some(Mark { lineage: ledger.lineage.clone(), epoch: ledger.epoch }),
             });
+        }
+    }
+
+    /// Notes the signs of a machine and of its objects that are not known yet: its ledger shows that it is the one.
+    fn recognise(&mut self, id: &HostId, facts: &Facts) {
+        let Some(known) = self.state.hosts.get(id) else { return };
+        let managed: BTreeSet<&str> =
+            self.state.items_on(id).filter_map(|(item, _)| facts.object_of(&item.key)).collect();
+        let uids =
+            facts.uids().filter(|(object, _)| managed.contains(object.as_str())).chain(known.uids.clone()).collect();
+        let host =
+            HostRecord { machine_id: known.machine_id.clone().or(facts.machine_id.clone()), uids, ..known.clone() };
+        if host != *known {
+            self.state.to_mut().hosts.insert(id.clone(), host);
         }
     }
 

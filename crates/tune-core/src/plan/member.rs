@@ -17,7 +17,9 @@ use crate::rollout::Rollout;
 /// Which side of each item's change is wanted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Side {
-    /// What was there before the run: after an undo.
+    /// What the plan found.
+    Found,
+    /// What an undo leaves: the same, unless an interrupted run had left that half-way.
     Before,
     /// What the plan wants.
     After,
@@ -79,7 +81,7 @@ pub fn judge_member(
             let Some(view) = View::of(readings, host, kind) else { continue };
             let desired = desired(plan, resource, host, &items, side);
             if let Some(judge) = judge(kinds, plan, address, host) {
-                let impact = view.impact(judge, &desired);
+                let impact = view.impact(judge, &desired, !resource.configured);
                 judgement.take(kinds, resource, &view, (&items, &desired, &impact), side);
             }
         }
@@ -127,7 +129,7 @@ impl Judgement {
                 let here = self.activations.entry(item.id.host.clone()).or_default();
                 // With nothing left that sets a value, its kind cannot tell what a boot would yield. What made ours run is
                 // then what makes the earlier one run.
-                let is_mute = side == Side::Before && judged.activations.is_empty();
+                let is_mute = side != Side::After && judged.activations.is_empty();
                 here.extend(if is_mute { &item.activations } else { &judged.activations }.iter().cloned());
             }
             if !resource.accept.contains(&Consent::ForeignPending) {
@@ -141,7 +143,8 @@ impl Judgement {
 /// An undo activates only where what is in effect is not what it was, guarantee "No needless reboot". What waited for an
 /// activation before the run may be in effect by then.
 fn in_effect_differs(item: &ItemPlan, found: &ItemReading) -> bool {
-    found.running.value != item.running.value && found.running.value != found.configured.value
+    (item.fallback.is_some() || found.running.value != item.running.value)
+        && found.running.value != found.configured.value
 }
 
 /// What was read of one kind on one machine.
@@ -156,9 +159,15 @@ impl<'a> View<'a> {
         Some(Self { answer, reading: answer.readings.get(kind)? })
     }
 
-    fn impact(&self, judge: &dyn Kind, desired: &Desired) -> Impact {
+    fn impact(&self, judge: &dyn Kind, desired: &Desired, is_revert: bool) -> Impact {
         let recorded = desired.items.iter().map(|item| item.key.clone()).collect();
-        judge.impact(&Question { desired, reading: self.reading, facts: &self.answer.facts, recorded: &recorded })
+        judge.impact(&Question {
+            desired,
+            reading: self.reading,
+            facts: &self.answer.facts,
+            recorded: &recorded,
+            is_revert,
+        })
     }
 }
 
@@ -238,7 +247,7 @@ pub(super) fn place(
         return Found::unknown(why);
     }
     let desired = Desired { guest: Some(guest), ..Desired::new(host, items) };
-    let impact = kind.impact(&Question { desired: &desired, reading, facts, recorded: keys });
+    let impact = kind.impact(&Question { desired: &desired, reading, facts, recorded: keys, is_revert: false });
     let place = impact.runs_on.map_or(Place::Elsewhere, Place::On);
     Found { place, carriers: impact.carriers, is_off: impact.is_off }
 }
@@ -295,7 +304,8 @@ fn desired(plan: &Plan, resource: &ResourcePlan, host: &HostId, items: &[&ItemPl
     let wanted = items.iter().filter_map(|item| {
         let want = match (&item.step, side) {
             (Step::Write(change) | Step::Revert(change), Side::After) => change.after.clone(),
-            (Step::Write(change) | Step::Revert(change), Side::Before) => change.before.clone(),
+            (_, Side::Before) if item.fallback.is_some() => item.fallback.clone()?,
+            (Step::Write(change) | Step::Revert(change), Side::Found | Side::Before) => change.before.clone(),
             (Step::Keep | Step::Record, Side::After) => item.live.clone()?,
             (Step::Forget, Side::After) if !item.activations.is_empty() => item.live.clone()?,
             _ => return None,

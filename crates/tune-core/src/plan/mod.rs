@@ -5,11 +5,13 @@
 
 mod codes;
 mod compare;
+mod damage;
 mod join;
 mod matching;
 mod member;
 mod order;
 mod record;
+mod request;
 mod schedule;
 mod secrets;
 #[cfg(test)]
@@ -24,100 +26,21 @@ pub use compare::plan;
 pub use join::join;
 pub use matching::{Asked, Matching, lookups, matching};
 pub use member::{Judgement, Side, is_off, judge_member, member_lookups};
+pub use request::{Operation, Request, Rolling, Selection};
 pub use schedule::Reason;
 pub use wanted::{Wanted, desired, wanted};
 
 use crate::activation::{Activation, Verb};
 use crate::address::Address;
-use crate::contract::{Effect, Kinds};
+use crate::contract::Effect;
 use crate::identity::Identity;
 use crate::item::{Change, HostId, ItemId, ItemKey, Raw};
 use crate::path::AttributePath;
 use crate::problem::{Advice, Problem, Stops};
 use crate::reading::{Layer, Unreadable};
-use crate::resource::{Consent, Host, Resource};
+use crate::resource::{Consent, Host};
 use crate::rollout::{Check, Rollout};
-use crate::source::Sources;
-use crate::state::{Mark, Original, RunRecord, State};
-
-/// Where desired values come from.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Operation {
-    /// From the configuration.
-    Apply,
-    /// From the recorded originals.
-    Destroy,
-    /// From the live systems: what is there is accepted as last applied. Originals stay.
-    RefreshOnly,
-    /// From what one run recorded as `before`.
-    Rollback {
-        /// The run that is undone, and with `through` every later run that touched the same items.
-        run: u64,
-        /// Whether later runs may be undone with it.
-        through: bool,
-    },
-}
-
-/// Which part of everything is meant, and what may be overridden.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Selection {
-    /// Only these and what they depend on; empty means all.
-    pub target: Vec<Address>,
-    /// Not these, nor what depends on them.
-    pub exclude: Vec<Address>,
-    /// Reverts go ahead here although somebody else changed the value.
-    pub overwrite_drift: Vec<Address>,
-    /// Items whose original is unknown are left as they are and forgotten, where their revert would be refused.
-    pub keep_unknown: bool,
-    /// Checks that no rollout waits for in this run.
-    pub skip_gates: BTreeSet<Address>,
-    /// Whether the machine that runs `tune` may be interrupted, last of all.
-    pub allow_self: bool,
-}
-
-/// Everything that planning starts from, apart from what is read.
-#[derive(Debug, Clone, Copy)]
-pub struct Request<'a> {
-    /// Where desired values come from.
-    pub operation: &'a Operation,
-    /// The kinds that are known.
-    pub kinds: &'a Kinds,
-    /// The configuration's hosts.
-    pub hosts: &'a BTreeMap<Address, Host>,
-    /// The configuration's resources.
-    pub resources: &'a BTreeMap<Address, Resource>,
-    /// What is remembered.
-    pub state: &'a State,
-    /// Finished runs, for a rollback.
-    pub runs: &'a [RunRecord],
-    /// Which part is meant.
-    pub selection: &'a Selection,
-    /// How hosts are taken one after another, and what is asked of the world meanwhile.
-    pub rolling: Rolling<'a>,
-}
-
-/// What the order of disruptive work starts from.
-#[derive(Debug, Clone, Copy)]
-pub struct Rolling<'a> {
-    /// The configuration's rollouts.
-    pub rollouts: &'a BTreeMap<Address, Rollout>,
-    /// The configuration's checks.
-    pub checks: &'a BTreeMap<Address, Check>,
-    /// The kinds of sources that are known.
-    pub sources: &'a Sources,
-    /// The boot id of the machine that runs `tune`.
-    pub controller: Option<&'a str>,
-}
-
-impl Rolling<'static> {
-    /// Returns what a configuration without rollouts starts from.
-    pub fn none() -> Self {
-        static ROLLOUTS: BTreeMap<Address, Rollout> = BTreeMap::new();
-        static CHECKS: BTreeMap<Address, Check> = BTreeMap::new();
-        static SOURCES: Sources = Sources::new();
-        Self { rollouts: &ROLLOUTS, checks: &CHECKS, sources: &SOURCES, controller: None }
-    }
-}
+use crate::state::{Mark, Original, State};
 
 /// Everything that will happen, in order, with its reasons.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -222,6 +145,8 @@ pub struct ItemPlan {
     pub live: Option<Raw>,
     /// What was last applied, where the item is recorded.
     pub applied: Option<Raw>,
+    /// What an undo puts back in the place of `live`, which an interrupted run wrote and never saw in effect.
+    pub fallback: Option<Raw>,
     /// The original to record, for an item that is not recorded yet. Its run and time are filled in when it is.
     pub adopt: Option<Adopted>,
     /// What the system uses now, and where the next boot takes its value from.
@@ -299,7 +224,7 @@ pub enum Step {
     /// The value from before is put back. After a destroy or a removal the record is dropped, after a rollback it
     /// stays.
     Revert(Change),
-    /// What was there before is there already; only the record is dropped.
+    /// What was there before is there already, or nothing is left to put it into; only the record is dropped.
     Forget,
     /// Somebody else changed it since it was last applied, so putting back what was there would overwrite their
     /// change. It is left alone and named.
@@ -330,6 +255,8 @@ pub struct PlannedHost {
     pub machine_id: Option<String>,
     /// Fingerprints of its ssh host keys, as read now.
     pub host_keys: BTreeSet<String>,
+    /// What tells its objects from later ones of the same names.
+    pub uids: BTreeMap<String, String>,
     /// Its name for itself.
     pub hostname: String,
     /// The user that commands run as; only root can apply.
@@ -432,7 +359,7 @@ pub struct Related {
     pub label: String,
 }
 
-/// A revert that cannot be made now, because its machine is away.
+/// A revert that cannot be completed now: its machine is away, or the running system keeps the other value.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Owed {
     /// The resource.
@@ -441,7 +368,7 @@ pub struct Owed {
     pub host: Address,
     /// The items that wait.
     pub items: Vec<ItemId>,
-    /// Why it could not be reached.
+    /// Why.
     pub reason: String,
 }
 

@@ -7,7 +7,7 @@ use crate::address::Address;
 use crate::contract::{self, Desired, DesiredItem, Kind, Kinds, NOT_A_HOST, no_shell};
 use crate::graph;
 use crate::item::ItemKey;
-use crate::ledger::LedgerEntry;
+use crate::ledger::{Ledger, LedgerEntry};
 use crate::path::AttributePath;
 use crate::problem::Problem;
 use crate::resource::{Host, Resource, Transport};
@@ -26,6 +26,10 @@ pub struct Wanted {
     pub afresh: bool,
     /// By host, what only its own ledger names.
     pub heard: BTreeMap<Address, BTreeSet<(String, ItemKey)>>,
+    /// The states of other folders that have applied just what is written here: copies of one configuration.
+    pub copies: BTreeSet<String>,
+    /// By API, the objects that are not the recorded ones any more.
+    pub made_anew: BTreeMap<Address, BTreeSet<String>>,
     /// Resources that stand for a guest and that are no part of the plan. Where a machine goes down, it counts all the
     /// same which of them run on it. One that only the state remembers has no desired items here.
     pub bystanders: BTreeMap<Address, Option<Desired>>,
@@ -38,8 +42,8 @@ pub struct Wanted {
 impl Wanted {
     /// Returns the same for a request of which only what is remembered differs.
     pub fn renewed(self, request: &Request<'_>) -> Result<Self, Vec<Mistake>> {
-        let Self { afresh, heard, asks_bystanders, strangers, .. } = self;
-        Ok(Self { afresh, heard, asks_bystanders, strangers, ..wanted(request)? })
+        let Self { afresh, heard, copies, made_anew, asks_bystanders, strangers, .. } = self;
+        Ok(Self { afresh, heard, copies, made_anew, asks_bystanders, strangers, ..wanted(request)? })
     }
 
     /// Returns whether every host of the configuration is asked, also where nothing is wanted or remembered: its ledger may
@@ -52,6 +56,25 @@ impl Wanted {
     pub(super) fn asks_for(&self, host: &Address, (kind, key): &(String, ItemKey), entry: &LedgerEntry) -> bool {
         let owner = self.claimed.get(&(host.clone(), kind.clone(), key.clone()));
         owner.is_some_and(|owner| owner.to_string() == entry.address)
+    }
+
+    /// Returns whether the configuration asks for all that a ledger names, under the same names and with the same values.
+    pub(super) fn asks_for_all(&self, request: &Request<'_>, host: &Address, ledger: &Ledger) -> bool {
+        if !ledger.entries.iter().all(|(key, entry)| self.asks_for(host, key, entry)) {
+            return false;
+        }
+        let owners: BTreeSet<Address> =
+            ledger.entries.values().filter_map(|entry| entry.address.parse().ok()).collect();
+        let resources =
+            owners.into_iter().filter_map(|it| Some((it.clone(), request.resources.get(&it)?.clone()))).collect();
+        items(request.kinds, request.hosts, &resources).unwrap_or_default().iter().all(|(address, desired)| {
+            let kind = desired.kind_of_items(&address.kind);
+            desired.items.iter().all(|item| {
+                let mut ours =
+                    ledger.entries.get(&(kind.to_owned(), item.key.clone())).into_iter().flat_map(|it| &it.ours);
+                ours.any(|ours| request.kinds.get(kind).is_some_and(|kind| kind.same(&item.key, ours, &item.want)))
+            })
+        })
     }
 
     /// Has those asked from now on that a plan shows to matter too: where a machine goes down, the bystanders, and then

@@ -102,6 +102,9 @@ struct FactsText {
     /// Ledgers that could not be used.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     unusable_ledgers: Vec<UnusableText>,
+    /// The objects of an API that were read, each with its uid.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    objects: BTreeMap<String, Option<String>>,
 }
 
 /// A ledger that could not be used.
@@ -327,6 +330,7 @@ impl From<&Facts> for FactsText {
             waits_for_boot: facts.waits_for_boot.clone(),
             is_read_only: facts.is_read_only,
             ledgers: facts.ledgers.as_ref().map(|ledgers| ledgers.iter().map(Into::into).collect()),
+            objects: facts.objects.clone(),
             unusable_ledgers: facts.unusable.iter().map(|it| UnusableText::of(&it.lineage, &it.message)).collect(),
         }
     }
@@ -354,6 +358,7 @@ impl TryFrom<FactsText> for Facts {
             unusable: text.unusable_ledgers.into_iter().map(UnusableText::into_fact).collect(),
             // It matters to whoever writes, and nobody writes to a recording.
             latest_runs: BTreeMap::new(),
+            objects: text.objects,
         })
     }
 }
@@ -364,7 +369,7 @@ impl UnusableText {
     }
 
     fn into_fact(self) -> Unusable {
-        Unusable { lineage: self.lineage, message: self.message }
+        Unusable { lineage: self.lineage, message: self.message, ..Unusable::default() }
     }
 }
 
@@ -420,7 +425,7 @@ impl TryFrom<LedgerText> for Ledger {
             epoch: text.epoch,
             writer: text.writer,
             host_id: text.host_id,
-            identity: Identity { name: text.name, origin: text.origin },
+            identity: Identity { name: text.name, origin: text.origin, folder: None },
             resources: resources.collect::<Result<_, _>>()?,
             soaks: soaks.collect::<Result<_, _>>()?,
             entries,

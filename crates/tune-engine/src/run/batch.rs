@@ -7,7 +7,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 use tune_core::Address;
 use tune_core::contract::{BUSY, Batch, BatchItem, Connection, ConnectionError, Epoch, Outcome, Sent};
-use tune_core::item::{HostId, Raw};
+use tune_core::item::{Change, HostId, Raw};
 use tune_core::journal::{Event, Intent, StepNumber, StepOutcome, StepStatus};
 use tune_core::resource::Host;
 use tune_core::retry::Retry;
@@ -80,7 +80,8 @@ impl Run<'_> {
         for (position, step) in steps.iter().enumerate() {
             let (intent, status) = journal.step(*step);
             let undoing = *status == StepStatus::Undoing;
-            let change = if undoing { intent.change.clone().inverse() } else { intent.change.clone() };
+            let undo = || Change { before: intent.change.after.clone(), after: intent.undone().clone() };
+            let change = if undoing { undo() } else { intent.change.clone() };
             let next = groups.len() + 1;
             let of_owner = *groups.entry(&intent.owner).or_insert(next);
             // What can still be undone is undone, even after another undo of the same resource failed.

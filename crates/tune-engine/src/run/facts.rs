@@ -63,9 +63,9 @@ impl Facts<'_, '_> {
         if let Some(reason) = answers.values().find_map(|answer| answer.as_ref().err()) {
             return Err(Blocked::for_now(reason.clone()));
         }
-        let judgement = self.judge(member, answers, Side::Before);
+        let judgement = self.judge(member, answers, Side::Found);
         if let Some((item, live)) = judgement.differing.first() {
-            return Err(Blocked::for_good(Reason::Changed(self.difference(item, live, Side::Before))));
+            return Err(Blocked::for_good(Reason::Changed(self.difference(item, live, Side::Found))));
         }
         if let Some(what) = judgement.foreign.first() {
             let reason = Reason::ForeignPending { member: member.host.clone(), what: what.clone() };
@@ -135,7 +135,8 @@ impl Facts<'_, '_> {
         let show = |raw: &Raw| kind.map_or_else(|| "something else".to_owned(), |kind| kind.show(&item.key, raw));
         let planned = self.plan.resources.values().flat_map(|resource| &resource.items).find(|known| known.id == *item);
         let wanted = planned.and_then(|planned| match (planned.step.change(), side) {
-            (Some(change), Side::Before) => Some(&change.before),
+            (_, Side::Before) if planned.fallback.is_some() => planned.fallback.as_ref(),
+            (Some(change), Side::Found | Side::Before) => Some(&change.before),
             (Some(change), Side::After) => Some(&change.after),
             (None, _) => planned.live.as_ref(),
         });

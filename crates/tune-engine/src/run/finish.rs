@@ -213,7 +213,7 @@ pub(super) fn outcome(
             help: unknown.and_then(|unknown| unknown.help.clone()),
         };
     }
-    let writes = |intent: &Intent| intent.change.before != intent.change.after;
+    let writes = |intent: &Intent| *intent.undone() != intent.change.after;
     let with = |outcome: &StepOutcome| {
         let status = StepStatus::Settled(outcome.clone());
         steps.iter().filter(|(intent, found)| *found == status && writes(intent)).count()

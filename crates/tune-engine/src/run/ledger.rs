@@ -100,7 +100,7 @@ pub(crate) fn ledger(
         epoch: header.run,
         writer: header.by.clone(),
         host_id: host.0.clone(),
-        identity: base.identity.clone(),
+        identity: base.identity.carried(),
         resources: managed.resources,
         soaks: rests,
         entries: managed.entries,
@@ -115,7 +115,7 @@ pub(crate) fn of_state(state: &State, by: &str, id: &HostId, record: &HostRecord
         epoch: state.last_run,
         writer: by.to_owned(),
         host_id: id.0.clone(),
-        identity: state.identity.clone(),
+        identity: state.identity.carried(),
         resources: managed.resources,
         soaks: state.soaks.clone(),
         entries: managed.entries,
@@ -170,8 +170,12 @@ fn as_recorded(base: &State, id: &ItemId, record: &Record) -> LedgerEntry {
 
 fn lay_over(entry: &mut Option<LedgerEntry>, run: u64, intent: &Intent, status: &StepStatus, assume: Assume) {
     match (status, assume) {
-        (StepStatus::Settled(StepOutcome::NotDone { .. } | StepOutcome::NotTried | StepOutcome::Undone), _)
-        | (StepStatus::Undoing, Assume::Success) => {}
+        (StepStatus::Settled(StepOutcome::NotDone { .. } | StepOutcome::NotTried), _) => {}
+        (StepStatus::Settled(StepOutcome::Undone), _) | (StepStatus::Undoing, Assume::Success) => {
+            if let Some((entry, fallback)) = entry.as_mut().zip(intent.fallback.clone()) {
+                entry.ours = vec![fallback];
+            }
+        }
         (StepStatus::Settled(StepOutcome::Done), _) | (StepStatus::Started, Assume::Success) => match intent.purpose {
             Purpose::Release => *entry = None,
             Purpose::Manage { .. } | Purpose::RollBack => {
@@ -192,7 +196,7 @@ fn lay_over(entry: &mut Option<LedgerEntry>, run: u64, intent: &Intent, status: 
                 Purpose::Release => [&change.after, &change.before],
                 Purpose::Manage { .. } | Purpose::RollBack => [&change.before, &change.after],
             };
-            for value in values {
+            for value in intent.fallback.iter().chain(values) {
                 entry.ours.retain(|ours| ours != value);
                 entry.ours.push(value.clone());
             }

@@ -117,6 +117,9 @@ impl Run<'_> {
                     Ok(item) => {
                         found.insert((kind, key), &item.raw);
                     }
+                    Err(_) if self.kind(kind).is_some_and(|kind| kind.is_gone(key, reading)) => {
+                        found.insert((kind, key), &Raw::Absent);
+                    }
                     Err(why) => unread = Some(UnknownOutcome { reason: why.message.clone(), help: why.help.clone() }),
                 }
             }

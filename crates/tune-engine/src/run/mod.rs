@@ -47,7 +47,7 @@ use self::gate::Gates;
 use crate::conduct::Conduct;
 use crate::engine::Engine;
 use crate::error::EngineError;
-use crate::ledgers::Rewrite;
+use crate::ledgers::{Carried, Rewrite};
 use crate::reason::{Failure, Reason, Warning};
 use crate::report::{Conflict, ItemFailure, NotStarted, Report, Unread};
 use crate::stop::Stop;
@@ -239,7 +239,7 @@ impl Engine {
         let mut report = run.finish(gathered)?;
         if !report.open {
             warnings.extend(self.settle_ledgers(store, &carried, watch).await);
-            warnings.extend(self.renew_ledgers(store, plan, report.number, by, watch).await?);
+            warnings.extend(self.renew_ledgers(store, plan, Some(&carried), by, watch).await?);
         }
         report.warnings.extend(warnings);
         Ok(report)
@@ -250,13 +250,12 @@ impl Engine {
         &self,
         store: &mut dyn Store,
         plan: &Plan,
-        run: Option<u64>,
+        run: Option<&Carried>,
         by: &str,
         watch: &dyn Watch,
     ) -> Result<Vec<Warning>, EngineError> {
         let is_due = |id: &HostId, planned: &PlannedHost| {
-            let written = store.state().hosts.get(id).and_then(|record| record.ledger.as_ref());
-            let is_written = written.is_some_and(|mark| Some(mark.epoch) == run);
+            let is_written = run.is_some_and(|run| run.hosts.contains_key(id));
             // In an API each thing is written by itself.
             let is_api = matches!(planned.host.transport, Transport::Api(_));
             planned.outdated_ledger && planned.uid == 0 && (is_api || !is_written)
@@ -291,11 +290,12 @@ impl Engine {
 fn remember(store: &mut dyn Store, plan: &Plan) -> Result<Vec<Warning>, EngineError> {
     let before = store.state();
     // A state in which nothing was ever done needs no name.
-    let is_named = plan.identity == before.identity || (before.lineage.is_empty() && !plan.has_work());
+    let identity = plan.identity.carried();
+    let is_named = identity == before.identity || (before.lineage.is_empty() && !plan.has_work());
     if plan.joined.is_none() && is_named {
         return Ok(Vec::new());
     }
-    let state = State { identity: plan.identity.clone(), serial: before.serial + 1, ..plan.state(before).clone() };
+    let state = State { identity, serial: before.serial + 1, ..plan.state(before).clone() };
     Ok(not_exported(store.replace(state)?))
 }
 

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tune_core::Address;
 use tune_core::item::ItemId;
-use tune_core::journal::{Header, Intent};
+use tune_core::journal::{Header, Intent, Purpose};
 use tune_core::plan::{Plan, PlannedHost};
 use tune_core::state::{HostRecord, ResourceRecord, State};
 
@@ -23,6 +23,7 @@ impl Engine {
                 depends_on: resource.depends_on.clone(),
                 prevent_revert: resource.prevent_revert,
                 guest: resource.guest.clone(),
+                accept: resource.accept.clone(),
             };
             (address.clone(), record)
         });
@@ -50,6 +51,7 @@ pub(super) fn host_record(planned: &PlannedHost) -> HostRecord {
         machine_id: planned.machine_id.clone(),
         host_keys: planned.host_keys.clone(),
         ledger: planned.ledger.clone(),
+        uids: planned.uids.clone(),
     }
 }
 
@@ -57,9 +59,14 @@ pub(super) fn host_record(planned: &PlannedHost) -> HostRecord {
 pub(super) fn steps(plan: &Plan, header: &Header) -> (Steps, BTreeSet<ItemId>) {
     let mut steps = Steps::new();
     let mut cutting = BTreeSet::new();
+    let owed: BTreeSet<&ItemId> = plan.owed.iter().flat_map(|owed| &owed.items).collect();
     for address in plan.waves().flat_map(|wave| wave.batches.values()).flatten() {
         for item in &plan.resources[address].items {
-            let Some(intent) = Intent::of(&plan.operation, header, address, item) else { continue };
+            let Some(mut intent) = Intent::of(&plan.operation, header, address, item) else { continue };
+            // It stays recorded until the running system has let go of our value too.
+            if intent.purpose == Purpose::Release && owed.contains(&item.id) {
+                intent.purpose = Purpose::Manage { adopt: None };
+            }
             if item.may_cut_connection {
                 cutting.insert(item.id.clone());
             }

@@ -9,7 +9,7 @@ use tune_core::Address;
 use tune_core::activation::{Activation, Verb, coalesced};
 use tune_core::contract::{Pending, ReadRequest};
 use tune_core::item::HostId;
-use tune_core::journal::ActivationOutcome;
+use tune_core::journal::{ActivationOutcome, Event};
 use tune_core::plan::{Member, Side, Wave};
 use tune_core::rollout::Rollout;
 
@@ -117,6 +117,7 @@ impl Undo<'_, '_> {
         }
         self.facts.underway.note(member, |taken| taken.until = Instant::now() + rules.timeout);
         self.facts.verify(member, Side::Before).await?;
+        self.facts.run.journal().note(Event::Verified(member.resources().cloned().collect()));
         Ok(())
     }
 

@@ -126,7 +126,7 @@ impl Run<'_> {
         let mut done: Vec<(StepNumber, &(Intent, StepStatus))> = of_failed.filter(is_done).collect();
         done.sort_unstable_by_key(|(step, _)| Reverse(*step));
         let (written, recorded): (Vec<_>, Vec<_>) =
-            done.into_iter().partition(|(_, (intent, _))| intent.change.before != intent.change.after);
+            done.into_iter().partition(|(_, (intent, _))| *intent.undone() != intent.change.after);
         let written = written.into_iter().map(|(step, _)| step).collect();
         (written, recorded.into_iter().map(|(step, _)| step).collect())
     }

@@ -60,6 +60,7 @@ fn order(plan: &Plan, origin: &Origin<'_>) -> Order {
         exclude: names(&selection.exclude),
         skip_gate: names(&selection.skip_gates),
         allow_self: selection.allow_self,
+        accept: selection.accept.iter().map(|consent| consent.word().to_owned()).collect(),
     }
 }
 
@@ -77,6 +78,8 @@ fn machine(id: &HostId, planned: &PlannedHost, digest: &dyn Fn(&str, &Json) -> S
         host_keys,
         uid,
         waits_for_boot,
+        // An object that is made anew has other originals.
+        uids: _,
         hostname: _,
         boot_id: _,
         ledger: _,
@@ -167,6 +170,8 @@ fn change(item: &ItemPlan) -> Json {
         may_cut_connection,
         reversible,
         accepted,
+        // It follows from the runs of the state.
+        fallback: _,
         id: _,
         path: _,
         live: _,

@@ -19,6 +19,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use tune_core::plan::{Operation, Plan, Selection};
+use tune_core::resource::Consent;
 use tune_core::resource::Provider;
 use tune_core::{Address, Value};
 
@@ -89,6 +90,9 @@ struct Order {
     /// `-allow-self`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     allow_self: bool,
+    /// `-accept`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    accept: Vec<String>,
 }
 
 /// The operations of which a plan can be saved.
@@ -197,6 +201,7 @@ impl Promise {
             exclude: addresses(&self.order.exclude),
             skip_gates: self.order.skip_gate.iter().filter_map(|text| text.parse().ok()).collect(),
             allow_self: self.order.allow_self,
+            accept: self.order.accept.iter().filter_map(|word| Consent::named(word)).collect(),
             ..Selection::default()
         }
     }

@@ -44,6 +44,7 @@ fn address(kind: &str) -> Address {
 
 fn item() -> ItemPlan {
     ItemPlan {
+        fallback: None,
         id: ItemId { host: HostId("1".to_owned()), kind: "toy".to_owned(), key: ItemKey("k".to_owned()) },
         path: AttributePath::default(),
         step: Step::Write(Change { before: text("1"), after: text("2") }),
@@ -68,6 +69,7 @@ fn plan() -> Plan {
         become_: Become::No,
     };
     let planned_host = PlannedHost {
+        uids: [].into(),
         host,
         machine_id: Some("m".to_owned()),
         host_keys: BTreeSet::from(["k".to_owned()]),

@@ -69,6 +69,7 @@ enum EventText {
         number: u64,
         outcome: ActivationOutcomeText,
     },
+    Verified(BTreeSet<String>),
     Soak {
         rollout: String,
         until: Option<String>,
@@ -102,6 +103,8 @@ struct IntentText {
     owner: String,
     before: RawText,
     after: RawText,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    fallback: Option<RawText>,
     purpose: PurposeText,
     #[serde(default)]
     needs: Vec<ActivationText>,
@@ -151,6 +154,7 @@ impl From<&Event> for EventText {
                     owner: intent.owner.to_string(),
                     before: (&intent.change.before).into(),
                     after: (&intent.change.after).into(),
+                    fallback: intent.fallback.as_ref().map(Into::into),
                     purpose: match &intent.purpose {
                         Purpose::Manage { adopt } => PurposeText::Manage { adopt: adopt.as_ref().map(Into::into) },
                         Purpose::RollBack => PurposeText::RollBack,
@@ -186,6 +190,7 @@ impl From<&Event> for EventText {
                     ActivationOutcome::Failed { message } => ActivationOutcomeText::Failed { message: message.clone() },
                 },
             },
+            Event::Verified(resources) => Self::Verified(resources.iter().map(ToString::to_string).collect()),
             Event::Soak { rollout, until } => Self::Soak { rollout: rollout.to_string(), until: until.clone() },
             Event::End(result) => Self::End((*result).into()),
         }
@@ -242,6 +247,7 @@ impl TryFrom<EventText> for Event {
                     ActivationOutcomeText::Failed { message } => ActivationOutcome::Failed { message },
                 },
             },
+            EventText::Verified(names) => Self::Verified(names.iter().map(|it| address(it)).collect::<Result<_, _>>()?),
             EventText::Soak { rollout, until } => Self::Soak { rollout: address(&rollout)?, until },
             EventText::End(result) => Self::End(result.into()),
         })
@@ -256,6 +262,7 @@ impl TryFrom<IntentText> for Intent {
             id: ItemId { host: HostId(text.host), kind: text.kind, key: ItemKey(text.key) },
             owner: address(&text.owner)?,
             change: Change { before: text.before.try_into()?, after: text.after.try_into()? },
+            fallback: text.fallback.map(TryInto::try_into).transpose()?,
             purpose: match text.purpose {
                 PurposeText::Manage { adopt } => Purpose::Manage { adopt: adopt.map(TryInto::try_into).transpose()? },
                 PurposeText::RollBack => Purpose::RollBack,

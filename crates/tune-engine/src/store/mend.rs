@@ -234,7 +234,8 @@ pub(super) fn fresh(folder: &StateFolder, content: &Content) -> Result<Database,
 pub(super) fn last_seen(folder: &StateFolder, lineage: &str) -> Result<Option<Seen>, StoreError> {
     let mut seen: Option<Seen> = None;
     let mut take = |state: &State| {
-        if state.lineage == lineage {
+        // One in which nothing was done yet comes after any other.
+        if state.lineage == lineage || lineage.is_empty() {
             let before = seen.unwrap_or(Seen { serial: 0, last_run: 0 });
             seen =
                 Some(Seen { serial: before.serial.max(state.serial), last_run: before.last_run.max(state.last_run) });

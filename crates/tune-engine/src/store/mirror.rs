@@ -9,7 +9,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use tune_core::activation::{Activation, Verb};
 use tune_core::item::{Change, FileState, HostId, ItemId, ItemKey, Raw};
-use tune_core::resource::{Api, Become, Registered, SshDestination, Transport};
+use tune_core::resource::{Api, Become, Consent, Registered, SshDestination, Transport};
 use tune_core::state::{
     HostRecord, Mark, Original, Record, ResourceRecord, RunActivation, RunChange, RunRecord, RunResult,
 };
@@ -74,6 +74,9 @@ pub(super) struct HostText {
     /// The ledger there that is this state's own.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     ledger: Option<MarkText>,
+    /// What tells the objects of an API from later ones of the same names.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    uids: BTreeMap<String, String>,
 }
 
 /// Which ledger on a machine is meant.
@@ -155,6 +158,9 @@ pub(crate) struct ResourceText {
     /// The host that is down while it is activated, where that is another one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     guest: Option<String>,
+    /// The dangers that were accepted for it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    accept: Vec<String>,
 }
 
 /// A managed item.
@@ -355,6 +361,7 @@ impl From<&HostRecord> for HostText {
             },
             machine_id: record.machine_id.clone(),
             host_keys: record.host_keys.clone(),
+            uids: record.uids.clone(),
             ledger: record.ledger.as_ref().map(|mark| MarkText { lineage: mark.lineage.clone(), run: mark.epoch }),
         }
     }
@@ -387,6 +394,7 @@ impl TryFrom<HostText> for HostRecord {
             },
             machine_id: text.machine_id,
             host_keys: text.host_keys,
+            uids: text.uids,
             ledger: text.ledger.map(|mark| Mark { lineage: mark.lineage, epoch: mark.run }),
         })
     }
@@ -398,6 +406,7 @@ impl From<&ResourceRecord> for ResourceText {
             host: record.host.0.clone(),
             depends_on: record.depends_on.iter().map(ToString::to_string).collect(),
             prevent_revert: record.prevent_revert,
+            accept: record.accept.iter().map(|consent| consent.word().to_owned()).collect(),
             guest: record.guest.as_ref().map(ToString::to_string),
         }
     }
@@ -411,6 +420,7 @@ impl TryFrom<ResourceText> for ResourceRecord {
             host: HostId(text.host),
             depends_on: text.depends_on.iter().map(|text| address(text)).collect::<Result<_, _>>()?,
             prevent_revert: text.prevent_revert,
+            accept: text.accept.iter().filter_map(|word| Consent::named(word)).collect(),
             guest: text.guest.as_deref().map(address).transpose()?,
         })
     }

@@ -19,6 +19,9 @@ pub(super) struct RestText {
     /// The first commit of its repository, and the folder in it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     origin: Option<String>,
+    /// The machine and the folder that it lies in, where it has neither.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    folder: Option<String>,
     /// Rollouts that are paused, with the time in RFC 3339 until which each one rests.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     soaks: BTreeMap<String, String>,
@@ -64,10 +67,11 @@ impl From<IdText> for ItemId {
 
 impl From<&State> for RestText {
     fn from(state: &State) -> Self {
-        let Identity { name, origin } = state.identity.clone();
+        let Identity { name, origin, folder } = state.identity.clone();
         Self {
             name,
             origin,
+            folder,
             soaks: state.soaks.iter().map(|(rollout, until)| (rollout.to_string(), until.clone())).collect(),
             doubted: state.doubted.iter().map(Into::into).collect(),
             given_up: state.given_up.iter().map(|(id, run)| GivenUpText { item: id.into(), run: *run }).collect(),
@@ -78,7 +82,7 @@ impl From<&State> for RestText {
 impl RestText {
     /// Adds it to the state that it belongs to.
     pub(super) fn add_to(self, state: &mut State) -> Result<(), Nonsense> {
-        state.identity = Identity { name: self.name, origin: self.origin };
+        state.identity = Identity { name: self.name, origin: self.origin, folder: self.folder };
         let soaks = self.soaks.into_iter().map(|(rollout, until)| Ok((address(&rollout)?, until)));
         state.soaks = soaks.collect::<Result<_, _>>()?;
         state.doubted = self.doubted.into_iter().map(Into::into).collect();

@@ -49,6 +49,9 @@ impl GuardedConnection {
                 answer.facts.to_seal.insert(ledger.lineage.clone());
             }
         }
+        for unusable in &mut answer.facts.unusable {
+            self.hear(&mut unusable.remains.ledger).await?;
+        }
         for (kind, reading) in &mut answer.readings {
             for (key, found) in &mut reading.items {
                 match found {

@@ -174,6 +174,10 @@ impl Kind for GuardedKind {
         }
     }
 
+    fn is_gone(&self, key: &ItemKey, reading: &Reading) -> bool {
+        self.inner.is_gone(key, reading)
+    }
+
     fn undone_at_boot(&self) -> &'static [Code] {
         self.inner.undone_at_boot()
     }

@@ -31,10 +31,11 @@ fn example() -> Recording {
         epoch: 7,
         writer: "tester@desk".to_owned(),
         host_id: "machine".to_owned(),
-        identity: Identity { name: Some("db".to_owned()), origin: Some("1234:hosts".to_owned()) },
+        identity: Identity { folder: None, name: Some("db".to_owned()), origin: Some("1234:hosts".to_owned()) },
         resources: [(
             Address::new("sysctl", "a"),
             ResourceRecord {
+                accept: [].into(),
                 host: HostId("machine".to_owned()),
                 depends_on: BTreeSet::from([Address::new("sysctl", "base")]),
                 prevent_revert: true,
@@ -59,6 +60,7 @@ fn example() -> Recording {
         )]),
     };
     let facts = Facts {
+        objects: [].into(),
         to_seal: [].into(),
         machine_id: Some("machine".to_owned()),
         boot_id: Some("boot".to_owned()),
@@ -73,7 +75,12 @@ fn example() -> Recording {
         is_read_only: true,
         latest_runs: BTreeMap::new(),
         ledgers: Some(vec![ledger]),
-        unusable: vec![Unusable { lineage: "other".to_owned(), message: "is damaged".to_owned() }],
+        unusable: vec![Unusable {
+            object: String::new(),
+            remains: tune_core::ledger::Remains::default(),
+            lineage: "other".to_owned(),
+            message: "is damaged".to_owned(),
+        }],
     };
     let found = |raw: Raw| ItemReading {
         raw,

@@ -30,6 +30,7 @@ pub(crate) fn item(number: u64) -> ItemId {
 
 pub(crate) fn host() -> HostRecord {
     HostRecord {
+        uids: [].into(),
         address: Address::new("host", "k3s").with_name("pve"),
         transport: Transport::Ssh(SshDestination {
             address: "pve.maas".to_owned(),
@@ -61,7 +62,7 @@ pub(crate) fn with_items(run: u64, items: u64) -> State {
     State {
         soaks: BTreeMap::from([(Address::new("rollout", "k3s"), "2026-11-21T17:00:00Z".to_owned())]),
         lineage: "lineage".to_owned(),
-        identity: Identity { name: Some("db".to_owned()), origin: Some("1234:hosts".to_owned()) },
+        identity: Identity { folder: None, name: Some("db".to_owned()), origin: Some("1234:hosts".to_owned()) },
         doubted: BTreeSet::from([item(1)]),
         given_up: BTreeMap::from([(item(100), 3)]),
         serial: run,
@@ -71,6 +72,7 @@ pub(crate) fn with_items(run: u64, items: u64) -> State {
         resources: BTreeMap::from([(
             owner(),
             ResourceRecord {
+                accept: [].into(),
                 host: HostId("machine".to_owned()),
                 depends_on: BTreeSet::from([Address::new("sysctl", "base")]),
                 prevent_revert: true,
@@ -102,6 +104,7 @@ pub(crate) fn change(step: u64, run: u64) -> Event {
     Event::Intend {
         step,
         intent: Box::new(Intent {
+            fallback: None,
             id: item(step),
             owner: owner(),
             change: Change { before: Raw::Absent, after: Raw::File(after) },

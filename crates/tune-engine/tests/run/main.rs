@@ -287,7 +287,7 @@ async fn a_lost_state_is_rebuilt_from_the_ledgers() {
     let wants = [setting("one", "a", &[("x", "10")]), setting("two", "b", &[("x", "10")])];
     fake.apply(&mut memory, &wants).await.unwrap();
     let engine = fake.engine();
-    let rebuilt = engine.rebuild(&fake.hosts(), &State::default(), None, &Silent).await.unwrap();
+    let rebuilt = engine.rebuild(&fake.hosts(), &State::default(), None, &Silent).await.unwrap().state;
     let known = memory.state();
     assert_eq!((&rebuilt.lineage, rebuilt.last_run, &rebuilt.hosts), (&known.lineage, 101, &known.hosts));
     for (id, record) in &known.items {
@@ -321,7 +321,8 @@ async fn several_states_are_not_mixed_in_a_rebuild() {
     let refused = engine.rebuild(&fake.hosts(), &State::default(), None, &Silent).await;
     let Err(RebuildError::SeveralLineages { lineages }) = refused else { unreachable!("there are two states") };
     assert_eq!(lineages[&one.state().lineage], [host("a")]);
-    let chosen = engine.rebuild(&fake.hosts(), &State::default(), Some(&other.state().lineage), &Silent).await.unwrap();
+    let chosen =
+        engine.rebuild(&fake.hosts(), &State::default(), Some(&other.state().lineage), &Silent).await.unwrap().state;
     assert_eq!(chosen.items.keys().collect::<Vec<_>>(), other.state().items.keys().collect::<Vec<_>>());
 }
 

@@ -307,6 +307,7 @@ fn foreign(raw: &Raw) -> Raw {
 
 fn facts(name: &str, machine: &Machine) -> Facts {
     Facts {
+        objects: [].into(),
         to_seal: [].into(),
         waits_for_boot: Vec::new(),
         machine_id: Some(machine.machine_id.clone()),

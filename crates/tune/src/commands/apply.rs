@@ -27,7 +27,7 @@ use crate::session;
 #[derive(Debug, Args)]
 pub(crate) struct Apply {
     /// A saved plan. Give the same values for variables as to `tune plan`.
-    #[arg(value_name = "FILE", conflicts_with_all = ["refresh_only", "target", "exclude", "skip_gate", "allow_self", "overwrite_drift"])]
+    #[arg(value_name = "FILE", conflicts_with_all = ["refresh_only", "target", "exclude", "skip_gate", "allow_self", "accept", "overwrite_drift"])]
     plan: Option<PathBuf>,
 
     /// Goes on without asking.

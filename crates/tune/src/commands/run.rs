@@ -232,7 +232,7 @@ async fn settle(
     let number = header.run;
     let mut signals = Signals::listen()?;
     let settled = tokio::select! {
-        settled = engine.settle_for(store, selection, progress) => settled,
+        settled = engine.settle_for(store, selection, &project.configuration.hosts, progress) => settled,
         () = signals.next() => {
             progress.clear();
             let notice = Notice::error(format!("interrupted; run {number} is still open"));
@@ -247,7 +247,7 @@ async fn settle(
 }
 
 /// Asks for consent; anything but `yes` is a no.
-async fn approve(question: &str) -> Result<(), Failure> {
+pub(super) async fn approve(question: &str) -> Result<(), Failure> {
     if !terminal::can_ask() {
         let notice = Notice::error("nobody can be asked whether to go on, and nothing was changed");
         return Err(Failure::new(notice.help("look at the plan, then give `-auto-approve`")));

@@ -9,6 +9,8 @@ use tune_core::Address;
 use tune_core::journal;
 use tune_core::resource::Transport;
 use tune_core::state::State as Recorded;
+use tune_core::text::{shell_word, visible};
+use tune_engine::rebuild::Rebuilt;
 use tune_engine::store::Holder;
 use tune_engine::store::local::{self, Export};
 use tune_engine::{Clock as _, EngineError, Store as _, StoreError, SystemClock};
@@ -164,7 +166,13 @@ impl Import {
                 // Whatever cannot be read is what an import is for.
                 let known = session::read_export(global).unwrap_or_default();
                 let state = session::remembered(&project, &known.state, true);
-                let rebuilt = session.engine.rebuild(hosts, &state, self.lineage.as_deref(), &progress).await?;
+                let Rebuilt { state: rebuilt, perhaps_of } =
+                    session.engine.rebuild(hosts, &state, self.lineage.as_deref(), &progress).await?;
+                let is_written_here = |address| project.configuration.resources.contains_key(address);
+                if let Some(whose) = perhaps_of.filter(|_| !rebuilt.resources.keys().all(is_written_here)) {
+                    progress.clear();
+                    confirm(&rebuilt, &whose).await?;
+                }
                 let runs = if rebuilt.lineage == state.lineage { known.runs } else { Vec::new() };
                 Ok(Export { state: rebuilt, runs, open_run: None })
             };
@@ -174,6 +182,23 @@ impl Import {
             result
         })
     }
+}
+
+/// Asks before anything is taken over that may be a colleague's: the next apply would put it back.
+async fn confirm(state: &Recorded, whose: &str) -> Result<(), Failure> {
+    terminal::print(&recorded::text(state, &kinds::all(), terminal::width()))?;
+    let whose = visible(whose, 400);
+    if terminal::can_ask() {
+        return super::run::approve(&format!(
+            "This is of {whose}.\nTake it over? What is not written here will be reverted."
+        ))
+        .await;
+    }
+    let option = shell_word(&visible(&format!("-lineage={}", state.lineage), 200));
+    let notice = Notice::error(format!("nothing was imported: this is of {whose}"));
+    Err(Failure::new(
+        notice.help(format!("if that is yours, add `{option}`; what is not written here will be reverted")),
+    ))
 }
 
 impl Remove {

@@ -166,6 +166,12 @@ fn take_shared_notes(lines: &mut [Line]) -> Vec<String> {
     shared
 }
 
+/// Returns whether an item is absent, though it was not and was not made so.
+fn is_gone(context: Context<'_>, item: &ItemPlan) -> bool {
+    let record = context.state.items.get(&item.id);
+    item.live == Some(Raw::Absent) && record.is_some_and(|record| record.forms().all(|raw| *raw != Raw::Absent))
+}
+
 fn line(context: Context<'_>, item: &ItemPlan) -> Option<Line> {
     let kind = context.kinds.get(item.id.kind.as_str())?;
     let shown = |raw: &Raw| text::visible(&kind.show(&item.id.key, raw), LONGEST_VALUE);
@@ -201,6 +207,8 @@ fn line(context: Context<'_>, item: &ItemPlan) -> Option<Line> {
             written(&**kind, item, change, &mut line);
             line.notes.extend(drift(context, &**kind, item, None));
         }
+        Step::Forget if !item.activations.is_empty() => "back already, and not in effect".clone_into(&mut line.remark),
+        Step::Forget if is_gone(context, item) => "exists no more; only forgotten".clone_into(&mut line.remark),
         Step::Forget => "as it was before already; only forgotten".clone_into(&mut line.remark),
         Step::Conflict { original } => {
             let ours = item.applied.as_ref().map(shown).unwrap_or_default();
@@ -227,6 +235,9 @@ fn line(context: Context<'_>, item: &ItemPlan) -> Option<Line> {
             line.notes.push("tune wrote this before, but what was there first is not known".to_owned());
         }
         Some(Adopted::Read { .. }) | None => {}
+    }
+    if let Some(raw) = &item.fallback {
+        line.notes.push(format!("an earlier run left this half-way; if this one fails, {} is put back", shown(raw)));
     }
     if !item.reversible {
         line.notes.push("cannot be undone".to_owned());

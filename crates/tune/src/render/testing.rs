@@ -91,6 +91,7 @@ impl Fixture {
         let host = Address::new("host", "k3s").with_name(key);
         let id = HostId(host.to_string());
         let planned = PlannedHost {
+            uids: [].into(),
             host: Host { name: host.own_name(), address: host, transport: Transport::Local, become_: Become::No },
             machine_id: None,
             host_keys: BTreeSet::new(),
@@ -150,6 +151,7 @@ pub(crate) fn configuration(text: &str) -> Configuration {
 pub(crate) fn item(key: &str, live: Raw, step: Step) -> ItemPlan {
     let id = ItemId { host: HostId(String::new()), kind: "sysctl".to_owned(), key: ItemKey::from(key) };
     ItemPlan {
+        fallback: None,
         id,
         path: AttributePath::default(),
         step,

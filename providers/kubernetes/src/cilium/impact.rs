@@ -33,6 +33,10 @@ pub(crate) fn impact(question: &Question<'_>) -> Impact {
     let id = question.desired.items.first().and_then(|item| Id::of(&item.key));
     let Some(Id::Cilium(of)) = &id else { return impact };
     let (Some(id), Some(seen)) = (&id, Seen::of(question.reading, of)) else { return impact };
+    // With its node the agent has gone, and only the settings are left to take away.
+    if question.is_revert && of.node().is_some() && seen.nodes.is_empty() {
+        return impact;
+    }
     let judged: Vec<Judged<'_>> = question.desired.items.iter().filter_map(|item| judge(question, item)).collect();
     for one in &judged {
         let is_pending = seen.waits_for.is_some() || lacking(&seen, one).next().is_some();

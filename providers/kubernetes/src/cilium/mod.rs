@@ -19,6 +19,7 @@ use serde_json::{Value as Json, json};
 use tune_core::contract::{Desired, Impact, Keeping, Kind, Question};
 use tune_core::item::{ItemKey, Raw};
 use tune_core::problem::{Code, Explanation, Problem};
+use tune_core::reading::Reading;
 use tune_core::resource::Resource;
 use tune_core::schema::KindSchema;
 
@@ -113,6 +114,10 @@ impl Kind for CiliumMaps {
 
     fn canonical(&self, _: &ItemKey, raw: &Raw) -> Raw {
         canonical_form(raw)
+    }
+
+    fn is_gone(&self, key: &ItemKey, reading: &Reading) -> bool {
+        crate::object::is_gone(key, reading)
     }
 
     fn impact(&self, question: &Question<'_>) -> Impact {

@@ -80,7 +80,8 @@ fn said(attributes: &[(&str, Value)], config: &Json, seen: &Seen) -> Vec<String>
     let evidence = BTreeMap::from([(id.to_string(), serde_json::to_string(seen).unwrap())]);
     let reading = Reading { items: desired.items.iter().map(|it| item(&it.key)).collect(), evidence: evidence.into() };
     let (facts, recorded) = (Facts::default(), BTreeSet::new());
-    let question = Question { desired: &desired, reading: &reading, facts: &facts, recorded: &recorded };
+    let question =
+        Question { desired: &desired, reading: &reading, facts: &facts, recorded: &recorded, is_revert: false };
     let Impact { items, advice, problems, .. } = kind().impact(&question);
     let problems = problems.iter().map(|problem| format!("! {}", problem.message));
     let of = items.values().flat_map(|item| {

@@ -48,6 +48,7 @@ pub(crate) fn impact(question: &Question<'_>) -> Impact {
         } else if !is_so(item) && is_used {
             judged.effect = Effect::Activation;
         }
+        judged.lingers = lingers(&seen, item, live(item).and_then(text)).filter(|_| !restarts);
         if !is_so(item) {
             judged.needs.extend(makers::needs(question, id, seen.owner.as_ref()));
             judged.needs.extend(stale_data(&seen, item));
@@ -60,13 +61,35 @@ pub(crate) fn impact(question: &Question<'_>) -> Impact {
         impact.problems = makers::problems(id, &first.path, seen.may_change, seen.is_busy.as_ref());
     }
     if restarts {
-        impact.problems.extend(obstacles(&seen, &first.path));
+        impact.problems.extend(obstacles(&seen, &first.path, question.is_revert));
     }
     impact.advice.extend(options.iter().flat_map(|item| explained(&seen, item, is_so(item))));
-    if !restarts && (changes || !seen.stale.is_empty()) && is_used {
+    if !restarts && !question.is_revert && (changes || !seen.stale.is_empty()) && is_used {
         impact.advice.push(Advice { code: OLD_MOUNT, path: first.path.clone(), text: old_mounts(&seen) });
     }
     impact
+}
+
+/// Returns where the share stays mounted with something else than an item wants. `listed` is what the volume says now.
+fn lingers(seen: &Seen, item: &DesiredItem, listed: Option<&str>) -> Option<String> {
+    let (setting, want) = (setting_of(&item.key)?, text(&item.want));
+    let others = seen.mounts.iter().filter_map(|(node, mounted)| {
+        let shown = options::shown(setting, mounted)?;
+        // Where the kernel's default is not known, it is enough that the node has what leaves the list.
+        let is_other = !options::is_so(setting, want, mounted) || (want != listed && listed == Some(&shown));
+        is_other.then(|| {
+            if shown.is_empty() { format!("no `{setting}` on {node}") } else { format!("`{shown}` on {node}") }
+        })
+    });
+    let others: Vec<String> =
+        others.chain(seen.silent.keys().map(|node| format!("unknown options on {node}"))).collect();
+    (!others.is_empty()).then(|| {
+        format!(
+            "the share stays mounted with {}. Stop every pod there that uses it once, and run this again; or apply with \
+             `remount = \"now\"` first",
+            others.join(", ")
+        )
+    })
 }
 
 /// Returns who stops, with the nodes.
@@ -95,19 +118,20 @@ fn stale_data(seen: &Seen, item: &DesiredItem) -> BTreeMap<Consent, String> {
 }
 
 /// Returns why the workloads must not be stopped.
-fn obstacles(seen: &Seen, path: &AttributePath) -> Vec<Problem> {
+fn obstacles(seen: &Seen, path: &AttributePath, is_revert: bool) -> Vec<Problem> {
+    let without = if is_revert { "or apply once without `remount`" } else { "or leave `remount` out" };
     let mut problems = Vec::new();
     let mut problem = |code: Code, message: String, label: &str, help: &str| {
         problems.push(Problem::new(code, path.clone(), message, label).with_help(help).that_stops_applying());
     };
     if let Some((pod, why)) = seen.nobodys.iter().next() {
-        let help = "stop it yourself first, or leave `remount` out";
+        let help = &format!("stop it yourself first, {without}");
         problem(NOBODYS_POD, format!("pod `{pod}` uses the volume: {why}"), "nobody would start it again", help);
     }
     if !seen.twins.is_empty() {
         let twins = names(&seen.twins.iter().map(String::as_str).collect::<Vec<_>>());
         let message = format!("{twins} and this volume have the same `volumeHandle`");
-        let help = "give each volume a handle of its own, or leave `remount` out";
+        let help = &format!("give each volume a handle of its own, {without}");
         problem(SAME_HANDLE, message, "they share one mount, with the options of the first", help);
     }
     if let Some((node, why)) = seen.silent.iter().next() {

@@ -6,6 +6,7 @@
 
 mod desired;
 mod impact;
+mod orders;
 mod remount;
 mod requests;
 mod seen;
@@ -20,10 +21,12 @@ use tune_cifs as options;
 use tune_core::contract::{Desired, Impact, Keeping, Kind, Question};
 use tune_core::item::{ItemKey, Raw};
 use tune_core::problem::{Code, Explanation, Problem};
+use tune_core::reading::Reading;
 use tune_core::resource::Resource;
 use tune_core::schema::KindSchema;
 use tune_core::secret::redacted;
 
+pub(crate) use self::orders::Remounts;
 pub(crate) use self::seen::Seen;
 pub(crate) use self::volume::Volume;
 use crate::codes;
@@ -92,6 +95,10 @@ impl Kind for SmbVolume {
 
     fn canonical(&self, _: &ItemKey, raw: &Raw) -> Raw {
         raw.clone()
+    }
+
+    fn is_gone(&self, key: &ItemKey, reading: &Reading) -> bool {
+        crate::object::is_gone(key, reading)
     }
 
     fn impact(&self, question: &Question<'_>) -> Impact {

@@ -70,7 +70,7 @@ fn start(workload: &Json) -> Option<Json> {
 }
 
 impl User {
-    fn is_stopped(&self) -> bool {
+    pub(super) fn is_stopped(&self) -> bool {
         stopped(&self.stored).is_some()
     }
 

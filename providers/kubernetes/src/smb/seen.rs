@@ -31,6 +31,8 @@ pub(crate) struct Seen {
     pub(crate) nobodys: BTreeMap<String, String>,
     /// The nodes where it is mounted with other options, each with the settings that differ.
     pub(crate) stale: BTreeMap<String, Vec<String>>,
+    /// How it is mounted, by node.
+    pub(crate) mounts: BTreeMap<String, String>,
     /// Nodes that do not tell how it is mounted, each with why.
     pub(crate) silent: BTreeMap<String, String>,
     /// Other volumes with the same handle.
@@ -51,6 +53,7 @@ impl Seen {
             users: volume.users.iter().map(|user| (user.id.to_string(), user.nodes().collect())).collect(),
             nobodys: volume.nobodys.clone(),
             stale: volume.stale(stored).into_iter().map(|(node, it)| (node.to_owned(), owned(it))).collect(),
+            mounts: volume.mounts.iter().filter_map(|(node, it)| Some((node.clone(), it.clone().ok()??))).collect(),
             silent: silent.collect(),
             twins: volume.twins.clone(),
             writers: volume.writers,

@@ -153,8 +153,13 @@ fn said(resource: &Resource, stored: &Json, volume: Volume) -> Vec<String> {
     let items = desired.items.iter().map(|it| (it.key.clone(), object.item(&(KIND.to_owned(), it.key.clone()))));
     let reading = Reading { items: items.collect(), evidence: evidence.into() };
     let (facts, recorded) = (Facts::default(), BTreeSet::new());
-    let Impact { items, advice, problems, .. } =
-        kind().impact(&Question { desired: &desired, reading: &reading, facts: &facts, recorded: &recorded });
+    let Impact { items, advice, problems, .. } = kind().impact(&Question {
+        desired: &desired,
+        reading: &reading,
+        facts: &facts,
+        recorded: &recorded,
+        is_revert: false,
+    });
     let of = items.values().flat_map(|item| {
         let dangers = item.needs.iter().map(|(consent, danger)| format!("? {}: {danger}", consent.word()));
         dangers.chain(item.activations.iter().map(|activation| format!("@ {activation}"))).collect::<Vec<_>>()
@@ -315,4 +320,18 @@ fn row_4_19_a_share_that_cannot_be_mounted_ends_it() {
     first.refused = Some(Refused { pod: "a".to_owned(), why, count: 3 });
     let failed = volume(vec![first], &[("n", None)]).progress(&stored(&["cache=loose"])).failed.unwrap();
     assert_eq!(failed, "the share cannot be mounted for deployment/media/a: mount error(22): Invalid argument");
+}
+
+#[tokio::test(start_paused = true)]
+async fn nobody_stays_stopped_for_a_share_that_is_never_unmounted() {
+    let stopped = User { stored: user("a", Some("node-1")).stopped(), ..user("a", None) };
+    let (volume, remounts) = (volume(vec![stopped], &[("node-1", Some("rw"))]), Remounts::default());
+    let failure = || {
+        let mut progress = volume.progress(&stored(&[]));
+        remounts.limit("media", &volume, &mut progress);
+        progress.failed
+    };
+    assert_eq!(failure(), None);
+    tokio::time::advance(tune_core::rollout::Rollout::TIMEOUT / 2).await;
+    assert_eq!(failure().unwrap(), "it waited in vain for the share to be unmounted on `node-1`");
 }

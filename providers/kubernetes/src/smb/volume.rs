@@ -33,7 +33,7 @@ pub(crate) struct Volume {
 }
 
 /// A workload that uses a volume.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct User {
     pub(crate) id: workload::Id,
     pub(crate) stored: Json,
@@ -71,7 +71,12 @@ impl Volume {
             message: format!("one entry of the list holds several options: `{}`", visible(entry, 120)),
             help: Some("give each option an entry of its own first".to_owned()),
         })?;
-        Ok(reading(option.map_or(Raw::Absent, |option| Raw::Text(option.to_owned())), self.running(setting, option)))
+        let mut running = self.running(setting, option);
+        // It is not as it was before until its programs are.
+        if self.users.iter().any(|user| user.is_stopped() || user.progress.waits_for.is_some()) {
+            running = Some(format!("{}, while a program is not up", running.as_deref().unwrap_or("absent")));
+        }
+        Ok(reading(option.map_or(Raw::Absent, |option| Raw::Text(option.to_owned())), running))
     }
 
     /// Returns what the nodes have of a setting, where that can be seen: the option itself if all have it.

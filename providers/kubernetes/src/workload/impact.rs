@@ -9,7 +9,7 @@ use tune_core::problem::{Advice, Code, Problem};
 use tune_core::text::visible;
 
 use super::etcd;
-use super::key::{Key, Part};
+use super::key::{Key, Part, Sort};
 use super::seen::{Amounts, Bounds, NODES, Seen};
 use crate::codes::{CHANGED_ON_THE_WAY, DOES_NOT_FIT, HELD_BACK, LIMITS_CPU, NOT_MANAGEABLE, ONLY_POD, SNAPSHOTS};
 use crate::makers;
@@ -34,8 +34,11 @@ pub(crate) fn impact(question: &Question<'_>) -> Impact {
     let judged: Vec<Judged<'_>> = question.desired.items.iter().filter_map(|item| judge(question, &id, item)).collect();
     for one in &judged {
         impact.items.insert(one.item.key.clone(), item_impact(question, &id, &seen, one));
-        impact.problems.extend(on_the_way(question, &seen, one));
-        impact.problems.extend(no_value(&seen, one));
+        // Neither keeps the workload from saying what it said.
+        if !question.is_revert {
+            impact.problems.extend(on_the_way(question, &seen, one));
+            impact.problems.extend(no_value(&seen, one));
+        }
     }
     impact.advice = makers::advice(question, &id, seen.suspends.as_ref());
     let changed = judged.iter().find(|one| !one.is_so).map(|one| &one.item.path);
@@ -44,7 +47,13 @@ pub(crate) fn impact(question: &Question<'_>) -> Impact {
     if let Some(why) = &seen.held_back {
         let message = format!("the pods of {id} would keep their old values: {why}");
         let problem = Problem::new(HELD_BACK, path.clone(), message, "no pod would get it");
-        impact.problems.push(problem.with_help("let its controller replace the pods first").that_stops_applying());
+        let help = match &id {
+            Id::Workload(it) if it.sort == Sort::Deployment => {
+                format!("run `kubectl -n {} rollout resume deployment/{}` first", it.namespace, it.name)
+            }
+            _ => "let its controller replace the pods first".to_owned(),
+        };
+        impact.problems.push(problem.with_help(help).that_stops_applying());
     }
     impact.problems.extend(makers::problems(&id, path, seen.may_change, seen.is_busy.as_ref()));
     if let Id::Workload(_) = &id {

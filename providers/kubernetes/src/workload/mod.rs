@@ -21,6 +21,7 @@ use std::sync::Arc;
 use tune_core::contract::{Desired, Impact, Keeping, Kind, Question};
 use tune_core::item::{ItemKey, Raw};
 use tune_core::problem::{Code, Explanation, Problem};
+use tune_core::reading::Reading;
 use tune_core::resource::Resource;
 use tune_core::schema::KindSchema;
 use tune_core::secret;
@@ -67,6 +68,10 @@ impl Kind for KubernetesWorkload {
 
     fn canonical(&self, key: &ItemKey, raw: &Raw) -> Raw {
         canonical(key, raw)
+    }
+
+    fn is_gone(&self, key: &ItemKey, reading: &Reading) -> bool {
+        crate::object::is_gone(key, reading)
     }
 
     fn impact(&self, question: &Question<'_>) -> Impact {

@@ -2,15 +2,18 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use tune_core::contract::{Connection, Connector, Kind};
 use tune_core::item::{ItemKey, Raw};
+use tune_core::plan::{Operation, Selection};
 use tune_core::resource::{Become, Host, Transport};
 use tune_remote::HostKind;
 use tune_testkit::contract::{Fixture, Sample};
 use tune_testkit::faults::Faults;
-use tune_testkit::fleet::host_address;
-use tune_testkit::world::{Knob, Machine, Rule, World};
+use tune_testkit::fleet::{Fleet, Home, host_address};
+use tune_testkit::store::Disk;
+use tune_testkit::world::{Knob, Machine, Node, Rule, World};
 
 use super::{MOUNTED, resource, with_login};
 
@@ -64,3 +67,22 @@ impl Fixture for InMemory {
 }
 
 tune_testkit::contract!(InMemory::new());
+
+#[test]
+fn a_lost_state_loses_nothing() {
+    let fixture = InMemory::new();
+    fixture.0.switch("local", Node::new(Duration::ZERO, Duration::ZERO, Duration::ZERO));
+    let before = fixture.everything();
+    let mut fleet = Fleet::new(fixture.0.clone(), Home::Memory(Disk::default()));
+    fleet.identity.name = Some("it".to_owned());
+    fleet.host("local");
+    let mut resource = resource("/mnt/media", &["guest", "nobrl"]);
+    resource.attributes.insert("host".to_owned(), "host.local".into());
+    fleet.resources.insert(resource.address.clone(), resource);
+    let ended = fleet.run(&Operation::Apply, &Selection::default());
+    assert_ne!(fixture.everything(), before, "{ended:?}");
+    fleet.turn_to(Home::Memory(Disk::default()));
+    fleet.resources.clear();
+    let ended = fleet.run(&Operation::Destroy, &Selection::default());
+    assert_eq!(fixture.everything(), before, "{ended:?}");
+}

@@ -84,8 +84,13 @@ impl Ground {
     fn judge(&self, desired: &Desired) -> Impact {
         let read = self.read(desired);
         let recorded = BTreeSet::new();
-        let question =
-            Question { desired, reading: &read.readings["zfs_module"], facts: &read.facts, recorded: &recorded };
+        let question = Question {
+            desired,
+            reading: &read.readings["zfs_module"],
+            facts: &read.facts,
+            recorded: &recorded,
+            is_revert: false,
+        };
         crate::kind().impact(&question)
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Planning, same};
+use super::{Planning, same, unproved};
 use crate::address::Address;
 use crate::contract::{Desired, DesiredItem, Impact, Kind, Question};
 use crate::item::{Change, HostId, ItemId, ItemKey};
@@ -42,7 +42,7 @@ impl Planning<'_> {
         let name = desired.kind_of_items(&address.kind);
         let (Some(kind), Some(judge)) = (self.kind(name), self.judge(address, &desired.host)) else { return };
         let recorded = self.recorded_among(desired, host, name);
-        let impact = judge.impact(&Question { desired, reading, facts, recorded: &recorded });
+        let impact = judge.impact(&Question { desired, reading, facts, recorded: &recorded, is_revert: false });
         let accepted = &self.request.resources[address].lifecycle.accept;
         let mut renamed_from = BTreeSet::new();
         let mut items = Vec::new();
@@ -62,6 +62,7 @@ impl Planning<'_> {
             }
             items.push(planned);
         }
+        unproved::find_fallbacks(kind, self.request.runs, &mut items);
         let refused: Vec<Problem> = items
             .iter()
             .filter(|item| item.step.change().is_some() || !item.activations.is_empty())
@@ -105,6 +106,11 @@ impl Planning<'_> {
         };
         let record = self.request.state.items.get(id);
         let is_so = same(kind, &id.key, &found.raw, &item.want);
+        if record.is_none()
+            && let Some(why) = self.lost_original(host, &id.key, || is_so || kind.marked_by(&id.key, reading).is_some())
+        {
+            return self.unreadable(id, item.path.clone(), why);
+        }
         let up_to_date = record.is_some_and(|record| {
             record.owner == *address
                 && record.rolled_back_in.is_none()

@@ -1,19 +1,19 @@
 //! Items that are recorded: putting originals back, accepting what is live, and undoing a run.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use super::{Planning, same};
 use crate::address::Address;
-use crate::contract::{Desired, DesiredItem, Kind, Question};
+use crate::contract::{Desired, Kind};
 use crate::item::{Change, ItemId, Raw};
 use crate::path::AttributePath;
-use crate::plan::{ItemPlan, LATER_RUNS, NO_SUCH_RUN, Operation, PREVENTED, Step, UNKNOWN_ORIGINAL, secrets};
+use crate::plan::{GONE, ItemPlan, LATER_RUNS, NO_SUCH_RUN, Operation, PREVENTED, Step, UNKNOWN_ORIGINAL, secrets};
 use crate::problem::{Code, Problem};
 use crate::reading::{ItemReading, Unreadable};
 use crate::state::{Original, Record};
 
 /// Why something is not put back that a ledger names and nobody here remembers.
-pub(super) const PERHAPS_ANOTHERS: &str =
+const PERHAPS_ANOTHERS: &str =
     "another configuration may have set it; `tune state import -from-hosts` says that it was this one";
 
 /// A host answered, but said nothing about an item.
@@ -62,6 +62,7 @@ impl Planning<'_> {
             });
         }
         self.order_reverts();
+        self.judge_reverts();
     }
 
     /// Accepts what is live as last applied.
@@ -142,6 +143,7 @@ impl Planning<'_> {
             });
         }
         self.order_reverts();
+        self.judge_reverts();
     }
 
     /// Looks an item up in what was read and adds what `decide` says of it; an item whose machine is away is owed.
@@ -164,16 +166,21 @@ impl Planning<'_> {
             }
         };
         let planned = match reading.items.get(&id.key) {
-            Some(Ok(found)) => {
-                let planned = decide(self, &**kind, found);
-                planned.map(|planned| self.judged(&record.owner, planned, &name))
-            }
+            Some(Ok(found)) => decide(self, &**kind, found),
             Some(Err(why)) => Some(self.unreadable(id, AttributePath::default(), why.clone())),
             None => Some(self.unreadable(id, AttributePath::default(), not_read())),
         };
-        if let Some(planned) = planned {
-            self.resource(&record.owner, &id.host).items.push(planned);
+        let Some(mut planned) = planned else { return };
+        let lets_go = matches!(self.request.operation, Operation::Apply | Operation::Destroy);
+        let is_ours = planned.live.as_ref() == Some(&record.applied);
+        if lets_go && planned.step != Step::Forget && !is_ours && kind.is_gone(&id.key, reading) {
+            let why = reading.failure(&id.key).map(|why| why.message.clone());
+            let why = why.unwrap_or_else(|| format!("`{}` exists no more", self.label(id)));
+            self.advise(&record.owner, GONE, format!("Nothing is left to put back: {why}. It is forgotten."));
+            self.gone.insert(id.clone());
+            planned = ItemPlan { step: Step::Forget, live: Some(Raw::Absent), ..planned };
         }
+        self.resource(&record.owner, &id.host).items.push(planned);
     }
 
     fn revert(&mut self, kind: &dyn Kind, id: &ItemId, record: &Record, found: &ItemReading) -> Option<ItemPlan> {
@@ -221,34 +228,6 @@ impl Planning<'_> {
             desired.items.iter().find(|item| here && item.key == general.key).map(|item| item.want.clone())
         };
         kind.copied(&id.key, &self.wanted.desired.iter().find_map(is_wanted)?)
-    }
-
-    /// A revert is judged like any other write: the original is what is wanted.
-    fn judged(&self, owner: &Address, mut planned: ItemPlan, host: &Address) -> ItemPlan {
-        let is_known = || {
-            let record = self.request.state.items.get(&planned.id);
-            record.is_some_and(|record| matches!(record.original, Original::Known { .. }))
-        };
-        // What is back already may not be in effect: its file is as it was, and what runs was loaded before.
-        let want = match &planned.step {
-            Step::Forget if is_known() => planned.live.clone(),
-            step => step.change().map(|change| change.after.clone()),
-        };
-        let (Some(want), Ok((reading, facts))) = (want, self.reading(host, &planned.id.kind)) else {
-            return planned;
-        };
-        let item = DesiredItem { key: planned.id.key.clone(), path: AttributePath::default(), want };
-        let desired = Desired::new(host.clone(), vec![item]);
-        let recorded = BTreeSet::from([planned.id.key.clone()]);
-        let question = Question { desired: &desired, reading, facts, recorded: &recorded };
-        let judge = self.judge(owner, host).or_else(|| self.kind(&planned.id.kind));
-        let impact = judge.map(|judge| judge.impact(&question));
-        if let Some(judged) = impact.and_then(|mut impact| impact.items.remove(&planned.id.key)) {
-            planned.effect = judged.effect;
-            planned.may_cut_connection = judged.may_cut_connection;
-            planned.activations.extend(judged.activations);
-        }
-        planned
     }
 
     /// Running values before files, whatever the order in which items are recorded.

@@ -64,7 +64,7 @@ pub(super) fn of_stages(
         let rollout = turn.rollout.as_ref().and_then(|name| rollouts.get(name));
         for member in &turn.members {
             mistakes.extend(outage(plan, groups, member));
-            mistakes.extend(foreign(plan, rollout, member, request));
+            mistakes.extend(foreign(plan, rollout, member));
             let is_last = stages[index + 1..].iter().all(|stage| matches!(stage, Stage::Quiet(_)));
             mistakes.extend(own_machine(plan, member, is_last && turn.members.len() == 1, request));
         }
@@ -134,15 +134,12 @@ fn unknown_place(plan: &Plan, stages: &[Stage], rollouts: &BTreeMap<Address, Rol
 }
 
 /// Everything that a boot would activate must be ours or accepted, guarantee "Foreign pending".
-fn foreign(plan: &Plan, rollout: Option<&Rollout>, member: &Member, request: &Request<'_>) -> Option<Mistake> {
+fn foreign(plan: &Plan, rollout: Option<&Rollout>, member: &Member) -> Option<Mistake> {
     if !member.is_machine() {
         return None;
     }
     let (_, machine) = plan.hosts.iter().find(|(_, planned)| planned.host.address == member.host)?;
-    let accepts = |address: &Address| {
-        let configured = request.resources.get(address);
-        configured.is_some_and(|resource| resource.lifecycle.accept.contains(&Consent::ForeignPending))
-    };
+    let accepts = |address: &Address| plan.resources[address].accept.contains(&Consent::ForeignPending);
     let is_accepted = rollout.is_some_and(|rollout| rollout.accept.contains(&Consent::ForeignPending))
         || member.activations.iter().flat_map(|planned| &planned.resources).all(accepts);
     if machine.waits_for_boot.is_empty() || is_accepted {

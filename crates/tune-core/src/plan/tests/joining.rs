@@ -5,7 +5,7 @@ use crate::identity::Identity;
 use crate::state::Mark;
 
 fn named(name: &str) -> Identity {
-    Identity { name: Some(name.to_owned()), origin: None }
+    Identity { folder: None, name: Some(name.to_owned()), origin: None }
 }
 
 fn put(fleet: &mut Fleet, ledgers: &[Ledger]) {
@@ -90,14 +90,14 @@ fn a_destroy_that_remembers_nothing_names_what_stays() {
     let mut fleet = a_tuned_host("first", Identity::default());
     fleet.resources.clear();
     let named = plan(&fleet, &Operation::Destroy);
-    assert_eq!((named.has_work(), named.owed.len(), named.owed[0].items.len()), (false, 1, 2));
+    assert_eq!((named.has_work(), named.owed.len(), named.advice[0].1.code), (false, 0, crate::plan::OTHERS));
     fleet.want("t", "a", &[("x", "10")]);
     fleet.machines.get_mut(&host("a")).unwrap().is_away = true;
     let away = plan(&fleet, &Operation::Destroy);
     assert_eq!((away.owed.len(), away.owed[0].reason.as_str()), (1, "away"));
-    // A state that is there and manages nothing is no loss.
+    // A state that is there may have been made of the other hosts alone.
     fleet.state.lineage = "toys".to_owned();
-    assert_eq!(plan(&fleet, &Operation::Destroy).owed, []);
+    assert_eq!(plan(&fleet, &Operation::Destroy).owed, away.owed);
 }
 
 #[test]

@@ -74,6 +74,7 @@ fn recorded() -> impl Strategy<Value = State> {
 
 fn intent() -> impl Strategy<Value = Intent> {
     (0u8..6, any::<u8>(), 0u8..4).prop_map(|(name, value, purpose)| Intent {
+        fallback: None,
         id: id(name),
         owner: owner(value),
         change: Change { before: text(value / 3), after: text(value / 9) },

@@ -3,6 +3,8 @@
 # follow RUN: refuses where another run than this has written our ledger since the plan was made.
 follow() {
   wrote=0
+  # The first one beside a damaged ledger follows that one.
+  [ -e "$home/ledger.json" ] || [ ! -e "${home%-rest}/ledger.json" ] || return 0
   if [ -f "$home/ledger.json" ]; then
     while IFS= read -r line; do
       case $line in '  "epoch": '*)
@@ -21,7 +23,7 @@ follow() {
 claim() {
   set +f
   for ledger in "${home%/*}"/*/ledger.json; do
-    [ "$ledger" != "$home/ledger.json" ] && [ -f "$ledger" ] || continue
+    [ "$ledger" != "$home/ledger.json" ] && [ "$ledger" != "${home%-rest}/ledger.json" ] && [ -f "$ledger" ] || continue
     need grep
     content "$1" | base64 -d >"$run/.claims" || fail record "$ledger"
     claims=$(grep -F -f "$run/.claims" "$ledger")

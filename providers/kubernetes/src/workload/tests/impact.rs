@@ -53,7 +53,8 @@ fn said(object: &Json, settings: Value, may_change: bool) -> Vec<String> {
         .collect();
     let reading = Reading { items, evidence: evidence.into() };
     let (facts, recorded) = (Facts::default(), BTreeSet::new());
-    let question = Question { desired: &desired, reading: &reading, facts: &facts, recorded: &recorded };
+    let question =
+        Question { desired: &desired, reading: &reading, facts: &facts, recorded: &recorded, is_revert: false };
     let Impact { items, advice, problems, .. } = kind().impact(&question);
     let problems = problems.iter().map(|problem| format!("! {}", problem.message));
     let dangers = items.values().flat_map(|item| item.needs.values().map(|danger| format!("? {danger}")));

@@ -146,6 +146,7 @@ async fn preflight(at_machine: &[&str]) -> Vec<(String, String)> {
         reading.readings["proxmox_vm"].items
     );
     let question = Question {
+        is_revert: false,
         desired: &desired,
         reading: &reading.readings["proxmox_vm"],
         facts: &reading.facts,

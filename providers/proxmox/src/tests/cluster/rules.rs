@@ -109,7 +109,13 @@ async fn plan(lab: &Lab, attributes: &[(&'static str, Value)]) -> (Impact, Readi
     let desired = wanted(attributes);
     let keys: Vec<String> = desired.items.iter().map(|item| item.key.0.clone()).collect();
     let reading = lab.read(&keys).await.unwrap().readings.remove("proxmox_vm").unwrap();
-    let question = Question { desired: &desired, reading: &reading, facts: &Facts::default(), recorded: &[].into() };
+    let question = Question {
+        desired: &desired,
+        reading: &reading,
+        facts: &Facts::default(),
+        recorded: &[].into(),
+        is_revert: false,
+    };
     let impact = lab.kind.impact(&question);
     let (vm, cluster) = (vm::vm_of(&reading, VMID).unwrap(), LastCluster::default().of(&reading));
     let is_so =
