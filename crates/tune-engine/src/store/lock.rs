@@ -102,6 +102,8 @@ impl Drop for Lock {
     fn drop(&mut self) {
         // A record that stays is no obstacle, so a failure here is none either.
         let _ = empty(&mut self.file);
+        // Closing is not enough: a program that is just being started has a copy of the descriptor.
+        let _ = self.file.unlock();
     }
 }
 
@@ -179,6 +181,14 @@ mod tests {
         std::fs::write(file_in(folder.path()), serde_json::to_string(&holder("dead")).unwrap()).unwrap();
         assert_eq!(unlock(folder.path()).unwrap(), Some(holder("dead")));
         assert_eq!(unlock(folder.path()).unwrap(), None);
+    }
+
+    #[test]
+    fn a_copy_of_the_descriptor_does_not_keep_the_lock() {
+        let folder = tempfile::tempdir().unwrap();
+        let take = || Lock::take(folder.path(), &holder("apply"), Duration::ZERO);
+        let _copy = take().unwrap().file.try_clone().unwrap();
+        assert!(take().is_ok());
     }
 
     #[test]
