@@ -264,6 +264,8 @@ pub struct Settled {
     pub by: String,
     /// When it began, in RFC 3339.
     pub started: String,
+    /// Whether the last thing that it ordered was not seen to take place.
+    pub is_unproved: bool,
     /// What became of it. While `report.open`, a host is missing and nothing new may start.
     pub report: Report,
 }

@@ -63,6 +63,7 @@ impl Engine {
         if !ended {
             let _ = run.unwind_across_hosts(&hosts).await;
         }
+        let is_unproved = run.journal().progress.activated().last().is_some_and(|last| last.seconds.is_none());
         let carried = run.journal().carried();
         let mut report = run.finish(gathered)?;
         if report.open && unknown(&report).all(|(address, host)| leaves_out(selection, address, host)) {
@@ -72,7 +73,7 @@ impl Engine {
         if !report.open {
             report.warnings.extend(self.settle_ledgers(store, &carried, watch).await);
         }
-        Ok(Some(Settled { command: header.command, by: header.by, started: header.started, report }))
+        Ok(Some(Settled { command: header.command, by: header.by, started: header.started, is_unproved, report }))
     }
 
     /// Ends the open run although it is not known of some steps what became of them. Each stays recorded with its original,

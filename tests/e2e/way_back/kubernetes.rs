@@ -59,7 +59,7 @@ fn before_is_what_was_there_before_the_run_that_was_interrupted() {
     assert!(lines.map(Result::unwrap).any(|line| line.contains("waiting for")));
     child.kill().unwrap();
     child.wait().unwrap();
-    assert_contains(&run(&project, APPLY, 3), &["if this one fails, absent is put back"]);
+    assert_contains(&run(&project, APPLY, 3), &["were not seen in effect", "if this one fails, absent is put back"]);
     assert_eq!(system.stored()["spec"], before);
     assert!(!run(&project, DESTROY, 0).contains("rolling restart"));
 }

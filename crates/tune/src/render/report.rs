@@ -167,7 +167,9 @@ pub(crate) fn settled(
         safe(&settled.started)
     );
     let outcome = if settled.report.open { "It cannot be settled yet." } else { "It is settled now:" };
-    let words = Words { name: "That run", again: format!("{tune} apply"), offers_rollback: false };
+    let (name, unproved) =
+        if settled.is_unproved { ("Writing", "Its values were not seen in effect. ") } else { ("That run", "") };
+    let words = Words { name, again: format!("{tune} apply"), offers_rollback: false };
     let ended = Ended {
         report: &settled.report,
         kinds,
@@ -177,7 +179,7 @@ pub(crate) fn settled(
         configuration: Some(configuration),
         outage: &Outage::default(),
     };
-    let intro = columns::wrap(&format!("{intro}{outcome}"), screen).join("\n");
+    let intro = columns::wrap(&format!("{intro}{unproved}{outcome}"), screen).join("\n");
     format!("{intro}\n\n{}\n", text(ended, screen))
 }
 
