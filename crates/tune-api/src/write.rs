@@ -355,6 +355,10 @@ fn keep_what_is_ours<O: Objects>(
     let Some(there) = objects.ledgers(found).each().find(|there| there.lineage == ledger.lineage) else { return };
     for (item, entry) in &there.entries {
         let (Some(kind), Ok(live)) = (objects.kind(&item.0), objects.item(found, item)) else { continue };
+        // A secret that stands there in the clear is being sealed, perhaps under another key of the item.
+        if entry.forms().any(|raw| !raw.is_secret() && !kind.secrets(&item.1, raw).is_empty()) {
+            continue;
+        }
         let is_live = |raw: &Raw| kind.same(&item.1, &live.raw, raw);
         let Some(ours) = entry.ours.iter().find(|raw| is_live(raw)) else { continue };
         let is_new = there.epoch >= ledger.epoch || first.get(item) != Some(entry);
