@@ -102,8 +102,11 @@ pub fn join(request: &Request<'_>, wanted: &Wanted, matching: &Matching, snapsho
     }
     for (name, asked) in &matching.asked {
         let Some(Ok(answer)) = snapshot.get(name) else { continue };
-        for (item, _) in of_earlier_objects(request.kinds, &joining.state, asked, answer) {
-            joining.state.to_mut().items.remove(&item);
+        let earlier = of_earlier_objects(request.kinds, &joining.state, asked, answer);
+        for (item, _) in &earlier {
+            joining.state.to_mut().items.remove(item);
+        }
+        if !earlier.is_empty() {
             forget_what_owns_nothing(joining.state.to_mut());
         }
     }
