@@ -4,7 +4,8 @@ use std::path::Path;
 
 use tune_core::reading::Facts;
 
-fn machine() -> String {
+/// Returns what this machine calls itself.
+pub(crate) fn machine() -> String {
     hostname::get().map_or_else(|_| "localhost".to_owned(), |name| name.to_string_lossy().into_owned())
 }
 

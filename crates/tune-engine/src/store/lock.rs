@@ -37,10 +37,9 @@ impl Holder {
         let names = ["SUDO_USER", "USER", "LOGNAME"].into_iter().filter_map(|name| std::env::var(name).ok());
         let uid = rustix::process::getuid().as_raw();
         let user = names.into_iter().find(|name| !name.is_empty()).or_else(|| login(uid));
-        let host = hostname::get().map(|name| name.to_string_lossy().into_owned());
         Self {
             user: user.unwrap_or_else(|| format!("uid {uid}")),
-            host: host.unwrap_or_else(|_| "localhost".to_owned()),
+            host: crate::folder_name::machine(),
             pid: std::process::id(),
             command: command.to_owned(),
             since,
