@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-use super::loss::{copy, database};
+use super::loss::database;
 use super::*;
+use crate::released::copy;
 use crate::support::root;
 
 /// The files and folders of the page, as it names them: `.tune/state.SERIAL.json`, `/run/tune/`.

@@ -166,7 +166,7 @@ fn a_copy_that_was_made_during_a_run_is_settled_by_what_the_host_says() {
     let run = project.start("apply -auto-approve");
     assert!(hold.wait_for_writer(SOON));
     run.kill();
-    super::loss::copy(&project.path(".tune"), &project.path("old"));
+    crate::released::copy(&project.path(".tune"), &project.path("old"));
     hold.release();
     project.apply().code(0);
     project.edit(&one(r#""vm.swappiness" = 12"#));

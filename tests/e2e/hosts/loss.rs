@@ -4,6 +4,7 @@ use std::fs;
 use std::path::PathBuf;
 
 use super::*;
+use crate::released::copy;
 
 #[test]
 fn a_state_from_a_newer_version_is_refused() {
@@ -199,19 +200,6 @@ fn an_older_export_that_was_imported_loses_nothing() {
     project.run(&format!("state import {}", project.path("old.json").display())).code(0);
     project.destroy().code(0);
     host.assert_as(&before);
-}
-
-pub(super) fn copy(from: &std::path::Path, to: &std::path::Path) {
-    fs::create_dir(to).unwrap();
-    for entry in fs::read_dir(from).unwrap() {
-        let entry = entry.unwrap();
-        let target = to.join(entry.file_name());
-        if entry.path().is_dir() {
-            copy(&entry.path(), &target);
-        } else {
-            fs::copy(entry.path(), target).unwrap();
-        }
-    }
 }
 
 #[test]
